@@ -149,18 +149,8 @@ impl SteppedRounds<'_> {
         stored::save_groups(&played.groups, self.plan, self.directory, &self.spec.recorder)?;
         if let Some(found) = &played.found {
             stored::save_trace(found.trace(), self.plan, self.directory)?;
-            let mut trace = self.explain(
-                &mut stepper,
-                &mut workers,
-                found,
-                played.search.is_some(),
-                played.end,
-            );
-            played
-                .search
-                .iter()
-                .for_each(|search| search.label_phases(&mut trace));
-            story = Some(trace);
+            let search = played.search.as_ref();
+            story = Some(self.explain(&mut stepper, &mut workers, found, search, played.end));
         }
         // 4. Record the results.
         if stepper.rebuilds {

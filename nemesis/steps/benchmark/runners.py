@@ -68,6 +68,9 @@ class Job:
     steps: int = sys.maxsize
     left_out: tuple[str, ...] = ()
     shrinking: Shrinking | None = None
+    explains: bool = False
+    # The rounds and the trace of an earlier result, in place of a search.
+    kept: dict[str, Any] | None = None
 
 
 @dataclass(frozen=True)
@@ -86,6 +89,8 @@ class Result:
     shrunk: Shrunk | None = None
     # For a find on real processes: a wrong answer, a crash or a stall.
     finding: str = ""
+    # For a job that explains: the shrunk round.
+    trace: dict[str, Any] | None = None
 
 
 def counts_failures(bug: Bug) -> bool:
@@ -141,12 +146,14 @@ class Simulated:
                 request = {"subject": subject, "seed": job.seed, "rounds": job.rounds, "work": job.steps}
                 request |= {"left_out": job.left_out, "counts_failures": counts_failures(job.bug)}
                 request |= {"shrinking": job.shrinking and vars(job.shrinking)}
+                request |= {"explains": job.explains, "kept": job.kept}
                 print(json.dumps(request), file=process.stdin, flush=True)
                 if not (line := process.stdout.readline()):
                     raise SystemExit(f"error: the search failed on {job.bug}, with seed {job.seed}")
                 result = json.loads(line)
                 shrunk = Shrunk(**result["shrinking"]) if result.get("shrinking") else None
-                yield Result(result["is_found"], result["rounds"], rule_rounds(result["rules"]), shrunk)
+                rules = rule_rounds(result["rules"])
+                yield Result(result["is_found"], result["rounds"], rules, shrunk, trace=result.get("trace"))
 
 
 class Real:

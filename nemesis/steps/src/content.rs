@@ -9,7 +9,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
-use crate::trace::{Message, Trace};
+use crate::trace::{Call, Message, Trace};
 
 /// The number of leading tokens that are compared.
 const TOKENS_MAX: usize = 256;
@@ -277,6 +277,27 @@ impl Content {
             }
         }
         common
+    }
+}
+
+impl Trace {
+    /// The proposed value in a message, if the message has exactly one.
+    pub(crate) fn only_value_in(&self, message: &Message) -> Option<i64> {
+        let content = Content::of(message);
+        let proposals = self.calls.iter().filter(|call| call.started <= message.sent);
+        let mut values = proposals
+            .filter_map(Call::value)
+            .filter(|&it| content.has_value(self, message, it));
+        let first = values.next()?;
+        // Several numbers may stand for one value of a list.
+        let is_same = |other| {
+            other == first
+                || self
+                    .values
+                    .get(&other)
+                    .is_some_and(|it| Some(it) == self.values.get(&first))
+        };
+        values.all(is_same).then_some(first)
     }
 }
 

@@ -3,17 +3,18 @@
 //!
 //! This crate decides and records what happens, and does no I/O. A [`Stepper`] performs the steps on real nodes.
 //! [`Search`] looks for a [`Finding`], [`shrink()`] makes its round small, and a [`Script`] stores its steps for
-//! [`replay()`].
+//! [`replay()`]. [`examine`] names the step that broke the protocol.
 //!
 //! Read next: `trace` for the record of a round, `stepper` for the interface to the nodes, then `search` and
 //! `progress`.
 
+mod baseline;
 mod content;
+mod explanation;
 mod fill;
 mod finished;
 mod group;
 mod handshake;
-mod named_votes;
 mod progress;
 mod recovery;
 mod reigns;
@@ -25,6 +26,8 @@ mod shrink;
 mod stepper;
 mod trace;
 
+pub use baseline::observe_baseline;
+pub use explanation::{examine, explain};
 pub use group::{Circumstance, Example, FindingGroup, Signature, StepKind, Variety};
 pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
@@ -49,6 +52,7 @@ pub use trace::{
     Attempt, Conditions, Disagreement, Exit, Finding, Lag, MemberStep, OperatorCall, OtherFinding,
     PrintedLine, ProgressCheck, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
 };
+pub use trace::{Baseline, Election, Exchange, Explanation, Phase};
 pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};
 pub use trace::{OpenWait, Timing};
 

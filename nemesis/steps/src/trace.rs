@@ -2,6 +2,7 @@
 
 mod call;
 mod disagreement;
+mod explanation;
 mod finding;
 mod message;
 mod operator;
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
 pub use disagreement::{Disagreement, PrintedLine};
+pub use explanation::{Baseline, Election, Exchange, Explanation, Phase};
 pub use finding::{Exit, Finding, Lag, OtherFinding, ProgressCheck, StallNote, Symptom, WholeTrace};
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
@@ -59,6 +61,18 @@ pub struct Trace {
     /// The votes of a Paxos in the order of their steps, as far as the search has recognised them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub votes: Vec<Vote>,
+    /// The leaders of a log in the order of their steps, if the protocol was recognised.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub elections: Vec<Election>,
+    /// What a further round without faults has shown about the protocol.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<Baseline>,
+    /// The indexes of the steps with a restart without which a replay had no finding. Only suspected restarts are tested.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needed_restarts: Vec<usize>,
+    /// The first step that breaks a rule of the protocol, if the messages show it. It has no effect on the verdict.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub explanation: Option<Explanation>,
     /// The nodes that have exited with status 0 after their decision, each with the index of that step.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub finished: BTreeMap<usize, usize>,

@@ -62,6 +62,12 @@ impl Redaction {
         }
         trace.disagreement.iter_mut().for_each(|it| self.disagreement(it));
         trace.values.values_mut().for_each(|value| self.text(value));
+        // Its results are in the trace, and its texts could hide a match.
+        trace.baseline = None;
+        trace
+            .explanation
+            .iter_mut()
+            .for_each(|it| self.text(&mut it.text));
         trace.comparison.iter_mut().for_each(|text| self.text(text));
         trace.headline.iter_mut().for_each(|text| self.text(text));
         for call in &mut trace.calls {

@@ -76,7 +76,7 @@ pub fn final_block_of_command(
     if screen.lines.len() > SCREEN_LINES {
         screen.gap();
         headline(&mut screen);
-        screen.votes(results);
+        screen.causes(results);
     }
     let border = "─".repeat(options.width.min(BORDER_COLUMNS));
     format!("{border}\n{}\n{border}\n", screen.lines.join("\n").trim_end())
@@ -170,17 +170,21 @@ impl Screen {
         }
     }
 
-    /// Repeats the main events of a decree, which say how the headline came about.
-    fn votes(&mut self, results: &Results) {
-        let story = results.stepped_violation().and_then(|_| results.story());
-        if let Some(story) = story.filter(|it| !it.trace.has_keys()) {
-            let lines = story.outline_text(
-                self.options.color,
-                self.options.width.saturating_sub(INDENT.len()),
-            );
-            self.lines
-                .extend(lines.iter().map(|text| format!("{INDENT}{text}")));
+    /// Repeats how the headline came about: the explanation, and the main events of a decree's violation.
+    fn causes(&mut self, results: &Results) {
+        let Some(story) = results.stepped_finding().and_then(|_| results.story()) else {
+            return;
+        };
+        let (color, width) = (
+            self.options.color,
+            self.options.width.saturating_sub(INDENT.len()),
+        );
+        let mut lines = story.explanation_text(color, width);
+        if results.stepped_violation().is_some() && !story.trace.has_keys() {
+            lines.extend(story.outline_text(color, width));
         }
+        self.lines
+            .extend(lines.iter().map(|text| format!("{INDENT}{text}")));
     }
 
     fn operations(&mut self, operations: &[OperationLine<'_>]) {

@@ -17,6 +17,7 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         ("operator_calls", trace.operator_calls.len(), STEPS_MAX),
         ("holds", trace.holds.len(), STEPS_MAX),
         ("votes", trace.votes.len(), MESSAGES_MAX),
+        ("elections", trace.elections.len(), STEPS_MAX),
         ("anomalies", trace.anomalies.len(), 2 * STEPS_MAX),
     ] {
         if length > length_max {
@@ -99,6 +100,20 @@ pub fn check(trace: &Trace) -> Result<(), String> {
         let place = Place("votes", index);
         place.refers_to("node", [vote.node], 0..nodes)?;
         place.refers_to("step", [vote.step], 0..steps)?;
+    }
+    for (index, election) in trace.elections.iter().enumerate() {
+        let place = Place("elections", index);
+        place.refers_to(
+            "node",
+            election.voters.iter().copied().chain([election.leader]),
+            0..nodes,
+        )?;
+        place.refers_to("step", [election.step], 0..steps)?;
+    }
+    if let Some(explanation) = &trace.explanation {
+        let place = Place("explanation", 0);
+        place.refers_to("node", [explanation.node], 0..nodes)?;
+        place.refers_to("step", explanation.steps.iter().copied(), 0..steps)?;
     }
     Place("finished", 0).refers_to("node", trace.finished.keys().copied(), 0..nodes)?;
     if let Some(exit) = &trace.exit {

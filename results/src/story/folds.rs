@@ -1,5 +1,5 @@
 //! Folds runs of steps into one row each: always those that change nothing, and in a long story as many others as needed.
-//! An election always keeps its row.
+//! An election always keeps its row, and so does a step that the explanation or a main event cites.
 
 use super::Story;
 use super::times::duration;
@@ -26,7 +26,8 @@ enum Interest {
 impl Story<'_> {
     /// The steps of each row.
     pub fn folded_rows(&self) -> Vec<Range<usize>> {
-        let interests = self.interests();
+        let cited = self.cited_steps();
+        let interests = self.interests(&cited);
         let mut begins_row = vec![true; interests.len()];
         let excess = |begins_row: &[bool]| {
             begins_row
@@ -49,8 +50,8 @@ impl Story<'_> {
         if starts.len() > ROWS_MAX {
             // Without its elections, a reader could not tell who leads in the later rows.
             let middle = starts[ROWS_MAX / 4]..starts[ROWS_MAX / 4 + excess(&begins_row)];
-            let is_at_election = |step: usize| self.is_election(step) || self.is_election(step - 1);
-            starts.retain(|&step| !middle.contains(&step) || is_at_election(step));
+            let keeps_row = |step: usize| self.is_election(step) || cited.contains(&step);
+            starts.retain(|&step| !middle.contains(&step) || keeps_row(step) || keeps_row(step - 1));
         }
         starts.push(interests.len());
         starts.windows(2).map(|pair| pair[0]..pair[1]).collect()
@@ -60,7 +61,7 @@ impl Story<'_> {
         self.reign(step).is_some() || self.victories.contains(&step)
     }
 
-    fn interests(&self) -> Vec<Interest> {
+    fn interests(&self, cited: &BTreeSet<usize>) -> Vec<Interest> {
         let trace = self.trace;
         let (mut sent, mut delivered) = (HashSet::new(), HashSet::new());
         let identity = |index: usize| {
@@ -88,6 +89,7 @@ impl Story<'_> {
                 || self.changes_save(step)
                 || matches!(action, Action::Operate { .. } | Action::Fill { .. })
                 || self.is_election(step)
+                || cited.contains(&step)
                 || self.mark(step).is_some()
                 || trace.steps[step].log.iter().any(|line| trace.disagrees(line))
                 || calls.clone().any(|call| call.key == trace.violated_key)

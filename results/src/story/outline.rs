@@ -1,15 +1,40 @@
-//! The main events in the story of a replicated log or of a Paxos.
+//! The introduction of a story: the explanation of its finding, and the main events of its replicated log or Paxos.
 
 use super::Story;
 use super::values::{Span, Style};
 use super::votes;
-use crate::text::{counted, listed};
-use std::collections::{BTreeMap, HashSet};
+use crate::text::counted;
+use history::text::visible;
+use serde_json::Value;
+use std::collections::{BTreeSet, HashSet};
 use steps::{Action, Attempt, Call, Outcome, Reign, Vote};
 
-/// The most lines of an outline. The last lines are kept.
+/// The most lines of an outline.
 const LINES_MAX: usize = 12;
 const LOG_COLUMNS_MAX: usize = 80;
+const EXPLANATION_CHARS_MAX: usize = 800;
+
+/// A long outline loses the events of the lowest rank first, and the oldest among them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    /// A call that has nothing to do with the finding.
+    Unrelated,
+    /// A further call on the key of a violation.
+    SameKey,
+    /// A vote, an election or a fault.
+    Protocol,
+    /// An event in a step that the explanation cites.
+    Cited,
+    /// A part of the finding itself.
+    Own,
+}
+
+struct Event {
+    /// Several steps for votes that share a line.
+    steps: Vec<usize>,
+    rank: Rank,
+    line: Vec<Span>,
+}
 
 impl Story<'_> {
     /// The reign that begins in a step.
@@ -17,9 +42,44 @@ impl Story<'_> {
         self.reigns.iter().find(|reign| reign.step == step)
     }
 
-    /// The events that introduce the story of a violation. Empty for any other story.
+    /// The sentences about the step that broke the protocol, if the run has found that step.
+    pub fn explanation(&self) -> Option<String> {
+        Some(visible(
+            &self.trace.explanation.as_ref()?.text,
+            EXPLANATION_CHARS_MAX,
+        ))
+    }
+
+    /// Whether the explanation cites a step.
+    pub fn is_accused(&self, step: usize) -> bool {
+        self.trace
+            .explanation
+            .as_ref()
+            .is_some_and(|it| it.steps.contains(&step))
+    }
+
+    /// The steps that the explanation or a main event cites.
+    pub(super) fn cited_steps(&self) -> BTreeSet<usize> {
+        let events = if self.trace.has_finding() {
+            self.kept_events()
+        } else {
+            Vec::new()
+        };
+        let accused = self
+            .trace
+            .explanation
+            .iter()
+            .flat_map(|it| it.steps.iter().copied());
+        events
+            .into_iter()
+            .flat_map(|it| it.steps)
+            .chain(accused)
+            .collect()
+    }
+
+    /// The events that introduce the story of a violation or a crash. Empty for any other story.
     pub fn outline(&self) -> Vec<Vec<Span>> {
-        if self.trace.is_violation {
+        if self.trace.is_violation || self.trace.exit.is_some() {
             self.event_lines()
         } else {
             Vec::new()
@@ -32,136 +92,241 @@ impl Story<'_> {
         self.event_lines().into_iter().map(text).collect()
     }
 
-    /// One line for each election, vote, fill, restart, held save, step of the operator, disagreeing line, and response about the key of the
-    /// violation. A stall or an exit is the last line.
     fn event_lines(&self) -> Vec<Vec<Span>> {
-        let trace = self.trace;
-        let key = trace.violated_key;
-        // A write that was refused at once says nothing, unless it has an effect after all.
-        let matters = |call: &&Call| {
-            let is_seen =
-                |read: &Call| call.argument.clone().map(Outcome::Ok).as_ref() == Some(&read.outcome);
-            (call.key == key || !trace.is_violation || trace.disagreement.is_some())
-                && !trace.is_fill(call.started)
-                && (call.is_ok() || trace.calls.iter().any(is_seen))
+        let digits = self.trace.steps.len().to_string().len();
+        let label = |event: &Event| match &event.steps[..] {
+            [step] => format!("step {:>digits$}", step + 1),
+            steps => format!(
+                "steps {}",
+                Vec::from_iter(steps.iter().map(|it| (it + 1).to_string())).join(", ")
+            ),
         };
-        let mut events: Vec<(usize, Vec<Span>)> = Vec::new();
+        let events = self.kept_events();
+        let width = events.iter().map(|it| label(it).len()).max().unwrap_or(0);
+        let line = |event: Event| {
+            [
+                vec![Span::new(format!("{:width$}  ", label(&event)), Style::Quiet)],
+                event.line,
+            ]
+            .concat()
+        };
+        events.into_iter().map(line).collect()
+    }
+
+    fn kept_events(&self) -> Vec<Event> {
+        let mut events = Vec::from_iter(self.events().into_iter().enumerate());
+        for (_, event) in &mut events {
+            if event.steps.iter().any(|&step| self.is_accused(step)) {
+                event.rank = event.rank.max(Rank::Cited);
+            }
+        }
+        events.sort_by_key(|(position, event)| std::cmp::Reverse((event.rank, *position)));
+        events.truncate(LINES_MAX);
+        events.sort_by_key(|(position, _)| *position);
+        events.into_iter().map(|(_, event)| event).collect()
+    }
+
+    /// One event for each election, vote, fill, restart, held save, step of the operator, disagreeing line, and response about
+    /// the key of the violation. A stall or an exit is the last event.
+    fn events(&self) -> Vec<Event> {
+        let trace = self.trace;
+        let (votes, elections, calls) = (self.votes(), self.election_events(), self.ranked_calls());
+        let mut events: Vec<Event> = Vec::new();
         let mut printed = HashSet::new();
-        // By the position of an event, the votes that share its line.
-        let mut lines_of_votes: BTreeMap<usize, Vec<Vote>> = BTreeMap::new();
-        let all_votes = self.votes();
+        // The votes of the last event.
+        let mut line_of_votes: Vec<Vote> = Vec::new();
         for step in 0..trace.steps.len() {
-            for vote in all_votes.iter().filter(|it| it.step == step) {
-                let last = lines_of_votes.get(&events.len().wrapping_sub(1));
-                if !last.is_some_and(|line| votes::continues(line, vote)) {
-                    events.push((step, Vec::new()));
+            for vote in votes.iter().filter(|it| it.step == step) {
+                if !line_of_votes.is_empty() && votes::continues(&line_of_votes, vote) {
+                    events.pop();
+                } else {
+                    line_of_votes.clear();
                 }
-                let position = events.len() - 1;
-                let line = lines_of_votes.entry(position).or_default();
-                line.push(*vote);
-                events[position].1 = self.vote_event(line);
+                line_of_votes.push(*vote);
+                events.push(Event {
+                    steps: line_of_votes.iter().map(|it| it.step).collect(),
+                    rank: Rank::Protocol,
+                    line: self.vote_event(&line_of_votes),
+                });
             }
-            if let Some(reign) = self.reign(step) {
-                let voters = Vec::from_iter(reign.voters.iter().map(|&voter| self.node(voter)));
-                let support = match voters.len() {
-                    0 => String::new(),
-                    // Some of these responses may have been refusals.
-                    many if many > trace.nodes.len() / 2 => {
-                        format!(", after responses from {}", listed(&voters, "and"))
-                    }
-                    _ => format!(", with {}", listed(&voters, "and")),
-                };
-                let text = format!("{} becomes the leader{support}", self.node(reign.leader));
-                events.push((step, vec![Span::plain(text)]));
-            }
-            events.extend(
-                self.operator_event(step)
-                    .map(|text| (step, vec![Span::plain(text)])),
-            );
-            if let Action::Fill { node, count, .. } = trace.steps[step].action {
-                let text = format!("{} acknowledges {}", self.node(node), counted(count, "write"));
-                let mut line = vec![Span::plain(text)];
-                let mut own = trace
-                    .calls
-                    .iter()
-                    .filter(|call| call.started == step && call.key == key);
-                if let Some(call) = own.rfind(|_| trace.is_violation && trace.disagreement.is_none()) {
-                    line.push(Span::plain(", among them "));
-                    line.extend(self.invocation_of(call));
-                }
-                events.push((step, line));
-            }
-            for call in trace.calls.iter().filter(matters) {
-                let place = Span::plain(format!(" on {}", self.node(call.node)));
-                if call.ended == Some(step) {
-                    events.push((step, [self.response(call), vec![place]].concat()));
-                } else if call.started == step
-                    && (trace.has_keys() || all_votes.is_empty())
-                    && (!call.is_ok() || call.attempt == Attempt::Retry)
-                {
-                    let verb = if call.attempt == Attempt::Retry {
-                        " is retried"
-                    } else {
-                        " begins"
-                    };
-                    events.push((
-                        step,
-                        [self.invocation_of(call), vec![Span::plain(verb), place]].concat(),
-                    ));
-                }
-            }
-            if let Some(node) = trace.actor(step).filter(|_| trace.is_restart(step)) {
-                events.push((step, vec![Span::new(self.crash_event(step, node), Style::Fault)]));
-            }
-            let completion = match trace.steps[step].action {
-                Action::Complete { node } if self.changes_save(step) => Some((node, self.save_event(step))),
-                _ => None,
+            let mut add = |rank, line| {
+                line_of_votes.clear();
+                events.push(Event {
+                    steps: vec![step],
+                    rank,
+                    line,
+                });
             };
-            for (node, text) in completion.into_iter().chain(self.delays(step)) {
-                events.push((
-                    step,
-                    vec![Span::new(format!("{} {text}", self.node(node)), Style::Fault)],
-                ));
+            let of_leaders = elections.iter().filter(|it| it.0 == step).map(|it| it.1.clone());
+            for text in of_leaders.chain(self.operator_event(step)) {
+                add(Rank::Protocol, vec![Span::plain(text)]);
+            }
+            if let Some((rank, line)) = self.fill_event(step) {
+                add(rank, line);
+            }
+            for &(call, rank) in &calls {
+                if let Some(line) = self.call_event(call, step, trace.has_keys() || votes.is_empty()) {
+                    add(rank, line);
+                }
+            }
+            for text in self.fault_events(step) {
+                add(Rank::Protocol, vec![Span::new(text, Style::Fault)]);
             }
             for line in &trace.steps[step].log {
                 if trace.disagrees(line) && printed.insert((line.node, &line.text)) {
                     let subject = Span::plain(format!("{} prints: ", self.node(line.node)));
-                    events.push((
-                        step,
+                    add(
+                        Rank::Own,
                         [vec![subject], self.log_line(&line.text, step, LOG_COLUMNS_MAX)].concat(),
-                    ));
+                    );
                 }
             }
         }
-        if let Some(exit) = &trace.exit {
-            let text = format!("{} exits", self.node(exit.node));
-            events.push((trace.steps.len().saturating_sub(1), vec![Span::plain(text)]));
-        } else if let Some(check) = trace.progress_check.as_ref().filter(|check| check.is_stall) {
-            let failure = match (self.lagging(), &check.awaited_read) {
-                (Some((node, _)), _) => format!("{} never catches up", self.node(node)),
-                (None, Some(_)) => "no read succeeds".to_owned(),
-                (None, None) => "no call succeeds".to_owned(),
-            };
-            let nodes = self.names(check.nodes.iter().copied());
-            let text = format!("from here on, {nodes} are connected, but {failure}");
-            events.retain(|(step, _)| *step < check.first_step);
-            lines_of_votes.retain(|&position, _| position < events.len());
-            events.push((check.first_step, vec![Span::plain(text)]));
+        if let Some((step, text)) = self.last_event() {
+            events.retain(|it| trace.exit.is_some() || it.steps[0] < step);
+            events.push(Event {
+                steps: vec![step],
+                rank: Rank::Own,
+                line: vec![Span::plain(text)],
+            });
         }
-        let digits = trace.steps.len().to_string().len();
-        let label = |position: usize| match lines_of_votes.get(&position) {
-            Some(votes) if votes.len() > 1 => {
-                let steps = Vec::from_iter(votes.iter().map(|it| (it.step + 1).to_string()));
-                format!("steps {}", steps.join(", "))
+        events
+    }
+
+    /// The calls that may be main events.
+    fn ranked_calls(&self) -> Vec<(&Call, Rank)> {
+        let trace = self.trace;
+        let is_of_calls = trace.is_violation && trace.disagreement.is_none();
+        let calls = trace
+            .calls
+            .iter()
+            .filter(|it| !is_of_calls || it.key == trace.violated_key);
+        // A write that was refused at once says nothing, unless it has an effect after all.
+        let is_seen = |call: &Call| {
+            trace
+                .calls
+                .iter()
+                .any(|read| result(read).is_some() && result(read) == call.argument.as_ref())
+        };
+        let calls =
+            Vec::from_iter(calls.filter(|it| !trace.is_fill(it.started) && (it.is_ok() || is_seen(it))));
+        let mut ended = Vec::from_iter(calls.iter().copied().filter(|it| it.is_ok()));
+        ended.sort_by_key(|it| it.ended);
+        // The last response contradicts the latest other result, or the latest update.
+        let last = ended.pop();
+        let before = || ended.iter().copied().rev();
+        let other_result = before()
+            .find(|it| result(it) != last.and_then(result) && result(it).is_some_and(|it| !it.is_null()));
+        let own = [last, other_result, before().find(|it| it.argument.is_some())];
+        let is_printed = |value: &Value| {
+            let lines = trace.disagreement.iter().flat_map(|it| &it.lines);
+            let text = self.values.span(value).text;
+            lines
+                .flat_map(|it| it.text.split(|c: char| !c.is_alphanumeric()))
+                .any(|word| word == text)
+        };
+        let rank = |call: &Call| {
+            let is_source = |other: &Call| call.argument.is_some() && result(other) == call.argument.as_ref();
+            if is_of_calls
+                && own
+                    .iter()
+                    .flatten()
+                    .any(|&it| std::ptr::eq(it, call) || is_source(it))
+            {
+                Rank::Own
+            } else if is_of_calls {
+                Rank::SameKey
+            } else if call.argument.as_ref().is_some_and(is_printed) {
+                Rank::Cited
+            } else {
+                Rank::Unrelated
             }
-            _ => format!("step {:>digits$}", events[position].0 + 1),
         };
-        let kept = events.len().saturating_sub(LINES_MAX)..events.len();
-        let width = kept.clone().map(|it| label(it).len()).max().unwrap_or(0);
-        let line = |position: usize| {
-            let label = Span::new(format!("{:width$}  ", label(position)), Style::Quiet);
-            [vec![label], events[position].1.clone()].concat()
+        calls.into_iter().map(|call| (call, rank(call))).collect()
+    }
+
+    /// The end of a call, or the start of a call whose end says too little.
+    fn call_event(&self, call: &Call, step: usize, shows_start: bool) -> Option<Vec<Span>> {
+        let is_retry = call.attempt == Attempt::Retry;
+        let mut line = if call.ended == Some(step) {
+            self.response(call)
+        } else if call.started == step && shows_start && (!call.is_ok() || is_retry) {
+            let verb = if is_retry { " is retried" } else { " begins" };
+            [self.invocation_of(call), vec![Span::plain(verb)]].concat()
+        } else {
+            return None;
         };
-        kept.map(line).collect()
+        line.push(Span::plain(format!(" on {}", self.node(call.node))));
+        Some(line)
+    }
+
+    fn fill_event(&self, step: usize) -> Option<(Rank, Vec<Span>)> {
+        let trace = self.trace;
+        let Action::Fill { node, count, .. } = trace.steps[step].action else {
+            return None;
+        };
+        let line = vec![Span::plain(format!(
+            "{} acknowledges {}",
+            self.node(node),
+            counted(count, "write")
+        ))];
+        let mut own = trace
+            .calls
+            .iter()
+            .filter(|call| call.started == step && call.key == trace.violated_key);
+        Some(
+            match own.rfind(|_| trace.is_violation && trace.disagreement.is_none()) {
+                Some(call) => (
+                    Rank::Own,
+                    [line, vec![Span::plain(", among them ")], self.invocation_of(call)].concat(),
+                ),
+                None => (Rank::Protocol, line),
+            },
+        )
+    }
+
+    /// The restart and the held saves of a step.
+    fn fault_events(&self, step: usize) -> Vec<String> {
+        let restarted = self.trace.actor(step).filter(|_| self.trace.is_restart(step));
+        let completion = match self.trace.steps[step].action {
+            Action::Complete { node } if self.changes_save(step) => Some((node, self.save_event(step))),
+            _ => None,
+        };
+        let saves = completion.into_iter().chain(self.delays(step));
+        let saves = saves.map(|(node, text)| format!("{} {text}", self.node(node)));
+        restarted
+            .map(|node| self.crash_event(step, node))
+            .into_iter()
+            .chain(saves)
+            .collect()
+    }
+
+    /// An exit or a stall, and its step.
+    fn last_event(&self) -> Option<(usize, String)> {
+        let trace = self.trace;
+        if let Some(exit) = &trace.exit {
+            return Some((
+                trace.steps.len().saturating_sub(1),
+                format!("{} exits", self.node(exit.node)),
+            ));
+        }
+        let check = trace.progress_check.as_ref().filter(|check| check.is_stall)?;
+        let failure = match (self.lagging(), &check.awaited_read) {
+            (Some((node, _)), _) => format!("{} never catches up", self.node(node)),
+            (None, Some(_)) => "no read succeeds".to_owned(),
+            (None, None) => "no call succeeds".to_owned(),
+        };
+        let nodes = self.names(check.nodes.iter().copied());
+        Some((
+            check.first_step,
+            format!("from here on, {nodes} are connected, but {failure}"),
+        ))
+    }
+}
+
+fn result(call: &Call) -> Option<&Value> {
+    match &call.outcome {
+        Outcome::Ok(value) => Some(value),
+        _ => None,
     }
 }

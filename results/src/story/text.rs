@@ -45,9 +45,11 @@ impl Story<'_> {
         folds.retain(|row| row.len() > 1);
         let fold = |step: usize| folds.iter().find(|fold| fold.contains(&step));
         let steps = Vec::from_iter(0..total);
+        let cited = self.cited_steps();
         let groups = steps.chunk_by(|&step, &next| {
-            fold(step) == fold(next)
-                && (fold(step).is_some() || !is_whole && self.is_futile_loss(step) && self.is_loss(next))
+            let is_cited = cited.contains(&step) || cited.contains(&next);
+            let are_losses = || !is_whole && !is_cited && self.is_futile_loss(step) && self.is_loss(next);
+            fold(step) == fold(next) && (fold(step).is_some() || are_losses())
         });
         let entry = |steps: &[usize]| {
             if fold(steps[0]).is_some() {
@@ -111,13 +113,22 @@ impl Story<'_> {
         lines
     }
 
-    /// The outline and the numbered steps as text in `width` columns. `color` adds the escape sequences of a terminal.
+    /// The explanation, the outline and the numbered steps as text in `width` columns. `color` adds the escape sequences of a terminal.
     /// Unless the text `is_whole`, steps are folded and their output is cut.
     pub fn text(&self, color: bool, width: usize, is_whole: bool) -> Vec<String> {
-        let mut lines = self.outline_text(color, width);
-        lines.extend((!lines.is_empty()).then(Default::default));
-        lines.extend(painted(self.rows(width, is_whole), color, width));
-        lines
+        let mut paragraphs = vec![
+            self.explanation_text(color, width),
+            self.outline_text(color, width),
+            painted(self.rows(width, is_whole), color, width),
+        ];
+        paragraphs.retain(|lines| !lines.is_empty());
+        paragraphs.join(&String::new())
+    }
+
+    /// Only the explanation.
+    pub fn explanation_text(&self, color: bool, width: usize) -> Vec<String> {
+        let line = self.explanation().map(|text| (vec![Span::plain(text)], 0));
+        painted(Vec::from_iter(line), color, width)
     }
 
     /// Only the outline.

@@ -1,20 +1,15 @@
-//! The votes among the main events of a Paxos.
+//! The votes and the elections among the main events.
 
 use super::Story;
 use super::values::Span;
 use crate::text::listed;
-use steps::{Vote, VoteEvidence};
+use steps::{Election, Reign, Vote, VoteEvidence};
 
 impl Story<'_> {
     /// The votes in their order, without those that repeat their acceptor's last vote.
     pub(super) fn votes(&self) -> Vec<Vote> {
-        let all = match &self.trace.votes {
-            _ if self.trace.has_keys() => Vec::new(),
-            votes if votes.is_empty() => self.trace.named_votes(),
-            votes => votes.clone(),
-        };
         let mut votes: Vec<Vote> = Vec::new();
-        for vote in all {
+        for &vote in &self.trace.votes {
             let is_repetition = |last: &Vote| {
                 let is_copy = self.trace.delivered(vote.step).is_some_and(|request| {
                     self.trace
@@ -52,6 +47,42 @@ impl Story<'_> {
         }
         spans.push(Span::plain(remark));
         spans
+    }
+
+    /// Each election with its step, such as `n2 becomes the leader, with n3`. Only a known consent counts as support.
+    pub(super) fn election_events(&self) -> Vec<(usize, String)> {
+        let elections = &self.trace.elections;
+        let election_of = |reign: &Reign| {
+            let own = elections.iter().filter(|it| it.leader == reign.leader);
+            own.min_by_key(|it| it.step.abs_diff(reign.step))
+        };
+        let support = |election: &Election| match election.voters[..] {
+            [] => String::new(),
+            _ => format!(", with {}", self.names(election.voters.iter().copied())),
+        };
+        let mut events = Vec::from_iter(self.reigns.iter().map(|reign| {
+            let responders = self.names(reign.voters.iter().copied());
+            let support = match (election_of(reign), reign.voters.len()) {
+                (Some(election), _) => support(election),
+                (None, 0) => String::new(),
+                (None, 1) => format!(", after a response from {responders}"),
+                (None, _) => format!(", after responses from {responders}"),
+            };
+            (
+                reign.step,
+                format!("{} becomes the leader{support}", self.node(reign.leader)),
+            )
+        }));
+        // No message shows a silent victory, but the leader's first request follows it.
+        let marked = Vec::from_iter(self.reigns.iter().filter_map(election_of));
+        let silent = elections.iter().filter(|it| !marked.contains(it));
+        events.extend(silent.map(|it| {
+            (
+                it.step,
+                format!("{} acts as the leader{}", self.node(it.leader), support(it)),
+            )
+        }));
+        events
     }
 }
 

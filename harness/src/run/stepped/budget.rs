@@ -23,6 +23,8 @@ const SHRINK_TIME_PER_MESSAGE: Duration = Duration::from_millis(250);
 const SHRINK_TIME_MAX: Duration = Duration::from_secs(90);
 /// The share of that time that is kept for testing the late messages of the result.
 const EXPERIMENT_SHARE: f64 = 0.25;
+/// The longest time for a round that serves the explanation of a finding.
+const EXPLANATION_TIME: Duration = Duration::from_secs(20);
 /// The time in which `doctor` plays plans. It goes on for longer only to recognise the protocol.
 pub const TRIAL_TIME: Duration = Duration::from_secs(3);
 const TRIAL_TIME_MAX: Duration = Duration::from_secs(23);
@@ -267,6 +269,11 @@ impl ShrinkTimes {
     /// For the tests of late messages.
     pub fn experiments(&self, now: Duration) -> Deadline {
         Deadline::at((now + self.experiment_time()).min(self.end))
+    }
+
+    /// For the round without faults, and again for the replays without a restart.
+    pub fn explanation(&self, now: Duration) -> Deadline {
+        Deadline::at((now + EXPLANATION_TIME).min(self.end))
     }
 
     fn experiment_time(&self) -> Duration {

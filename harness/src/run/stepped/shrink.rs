@@ -1,5 +1,5 @@
-//! Repeats the round of a finding with fewer steps, and then with each late message in order. These rounds are not part of
-//! the history.
+//! Repeats the round of a finding with fewer steps, and then with each late message in order. A round without faults and
+//! the replays without a restart serve its explanation. These rounds are not part of the history.
 
 use super::SteppedRounds;
 use super::budget::{Budget, ShrinkTimes};
@@ -11,7 +11,7 @@ use super::{final_reads, repetition, stored};
 use checker::ShrinkBudget;
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
-use steps::{Clusters, FewerSteps, Reliability, Stopped, Trace, TrialResult};
+use steps::{Baseline, Clusters, FewerSteps, Finding, Reliability, Search, Stopped, Trace, TrialResult};
 
 /// A replay has to stay quick, so it tests its late messages only if it has at most this many.
 const REPLAY_EXPERIMENTS_MAX: usize = 4;
@@ -29,18 +29,54 @@ impl SteppedRounds<'_> {
         stepper: &mut ClusterStepper<'_>,
         workers: &mut Workers,
         found: &Found,
-        is_search: bool,
+        search: Option<&Search>,
         end: Option<Duration>,
     ) -> Trace {
-        let (config, trace) = (&self.plan.config, found.trace().clone());
+        let (config, trace) = (&self.plan.config, found.trace());
         let messages = trace
             .messages
             .partition_point(|message| message.sent < trace.lead_up());
         let times =
             Budget::new(self.stepping, config).shrink_times(stepper.now(), end, messages, found.duration);
-        if !is_search {
+        if search.is_none() {
             final_reads::perform(stepper, found, times);
         }
+        // Shrinking may use up the time.
+        let baseline = self.observe_baseline(stepper, found, times);
+        let mut trace = self.reduce(stepper, workers, found, search.is_some(), times);
+        search.inspect(|search| search.label_phases(&mut trace));
+        trace.baseline = baseline;
+        let setup = found.setup_until(times.explanation(stepper.now()));
+        stepper.play(setup, |it| steps::examine(trace, it)).0
+    }
+
+    /// No rule explains a stall.
+    fn observe_baseline(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        found: &Found,
+        times: ShrinkTimes,
+    ) -> Option<Baseline> {
+        let trace = found.trace();
+        if trace.finding() == Some(Finding::Stall) || trace.messages.is_empty() {
+            return None;
+        }
+        let mut setup = found.setup_until(times.explanation(stepper.now()));
+        // The baseline of a log needs an election.
+        setup.rules.starts_cold |= self.stepping.is_store;
+        let (baseline, _) = stepper.play(setup, |it| steps::observe_baseline(trace, it));
+        baseline.ok().flatten()
+    }
+
+    fn reduce(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        workers: &mut Workers,
+        found: &Found,
+        is_search: bool,
+        times: ShrinkTimes,
+    ) -> Trace {
+        let (config, trace) = (&self.plan.config, found.trace().clone());
         let test_anomalies = |stepper: &mut ClusterStepper<'_>, found: &Found, trace| {
             stepper
                 .play(found.setup_until(times.experiments(stepper.now())), |it| {

@@ -148,6 +148,7 @@ fn the_step_file_of_the_tutorial_fails_until_the_fix() {
             &format!("{test} --schedule {ROOT}/docs/examples/longest-log.json"),
         );
         for part in [
+            "n3 stores the acknowledged write of 117 in step 11, and yet votes in step 16",
             "step 17  n1 becomes the leader, with n3",
             "★ becomes the leader",
             "19  n3 gets Append",

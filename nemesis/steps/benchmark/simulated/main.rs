@@ -55,6 +55,17 @@ struct Job {
     counts_failures: bool,
     /// For a log: shrinks the finding.
     shrinking: Option<logs::measured::Shrinking>,
+    /// Shrinks and explains the finding, and returns its trace.
+    #[serde(default)]
+    explains: bool,
+    /// A finding of an earlier job with the same subject and seed, which is explained again without a search.
+    kept: Option<Kept>,
+}
+
+#[derive(Deserialize)]
+struct Kept {
+    rounds: usize,
+    trace: Trace,
 }
 
 #[derive(Deserialize)]
@@ -141,7 +152,9 @@ impl Job {
                     .unwrap();
                 let mut cluster = decrees::cluster::Cluster::new(style, Some(bug), self.seed);
                 let options = self.reduce(cluster.search_options(style.needs_power_failure(bug)));
-                self.search(&mut cluster, options, Finding::Violation)
+                let mut result = self.search(&mut cluster, options, Finding::Violation);
+                self.explain(&mut cluster, &mut result);
+                result
             }
         }
     }
@@ -169,14 +182,31 @@ impl Job {
                 Finding::Violation
             },
         );
+        cluster.is_repeating = true;
         if let Some(shrinking) = self.shrinking.as_ref().filter(|_| result["is_found"] == true) {
-            cluster.is_repeating = true;
             result["shrinking"] = json!(shrinking.measure(&mut cluster));
         }
+        self.explain(&mut cluster, &mut result);
         result
     }
 
+    fn explain(&self, cluster: &mut impl Stepper, result: &mut Value) {
+        if self.explains && result["is_found"] == true {
+            let mut shrunk = match &self.kept {
+                Some(kept) => kept.trace.clone(),
+                None => steps::shrink(&cluster.trace().clone(), cluster),
+            };
+            shrunk.baseline = steps::observe_baseline(&shrunk, cluster).unwrap();
+            result["trace"] = json!(steps::examine(shrunk, cluster));
+        }
+    }
+
     fn search(&self, cluster: &mut impl Stepper, options: Options, least: Finding) -> Value {
+        if let Some(kept) = &self.kept {
+            // The random choices of a round depend on its number.
+            (0..kept.rounds).for_each(|_| cluster.begin_round().unwrap());
+            return json!({ "is_found": true, "rounds": kept.rounds, "rules": [] });
+        }
         let mut search = Search::new(options, self.seed);
         let (mut rounds, mut work, mut is_found) = (0, 0, false);
         while !is_found && rounds < self.rounds && work < self.work {

@@ -5,6 +5,7 @@
 mod benchmark;
 mod cluster;
 mod coverage;
+mod explanations;
 mod leaderless;
 #[path = "../simulated/literal.rs"]
 mod literal;

@@ -55,7 +55,7 @@ fn a_story_claims_only_votes_that_were_cast() {
             cast += cluster.votes.iter().filter(is_remote).count();
             let is_claim = |vote: &&Vote| vote.evidence == VoteEvidence::Consent;
             claimed += trace.votes.iter().filter(is_claim).count();
-            for vote in trace.votes.iter().chain(&trace.named_votes()).filter(is_claim) {
+            for vote in trace.votes.iter().filter(is_claim) {
                 let is_cast = |&(step, node, value): &(usize, usize, u32)| {
                     (step, node) == (vote.step, vote.node)
                         && vote.value.is_none_or(|it| it == i64::from(value))

@@ -4,6 +4,7 @@
 
 mod cluster;
 mod coverage;
+mod explanations;
 mod labels;
 mod literal;
 mod node;

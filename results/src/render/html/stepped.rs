@@ -26,6 +26,8 @@ pub struct SteppedView {
     pub lane_names: String,
     /// The diagram in horizontal slices, so that a printed page can end between two steps.
     pub slices: Vec<String>,
+    /// The sentences about the step that broke the protocol.
+    pub explanation: Option<String>,
     /// The main events. Empty for a short round of a Paxos.
     pub outline: Vec<Vec<StyledSpan>>,
     pub notes: Vec<String>,
@@ -63,6 +65,7 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
         command: run.map_or(String::new(), |run| {
             format!("harness replay {}", visible(&run.id, 60))
         }),
+        explanation: story.explanation(),
         lane_names: draw::lane_names(&diagram),
         slices: draw::slices(&diagram, &story),
         outline: styled_lines(&outline),

@@ -1,7 +1,7 @@
 //! Records traces of a small Paxos whose acceptors ignore their promises.
 
 use serde_json::json;
-use steps::{Action, Call, Crash, Fate, LogLine, Message, Outcome, Step, Trace};
+use steps::{Action, Call, Crash, Fate, LogLine, Message, Outcome, Step, Trace, Vote, VoteEvidence};
 
 /// The encoding of the messages.
 #[derive(Clone, Copy, Debug)]
@@ -211,6 +211,15 @@ impl Round {
             }
             "ACCEPT" => {
                 self.accepted[to] = value;
+                // As if the run had not recognised the binary messages.
+                self.trace
+                    .votes
+                    .extend((!matches!(self.wire, Wire::Binary)).then_some(Vote {
+                        step: now,
+                        node: to,
+                        value: Some(value),
+                        evidence: VoteEvidence::Consent,
+                    }));
                 self.send(to, from, ("ACCEPTED", ballot, value));
                 format!("2026/11/23 06:45:12 accepted {value} in ballot {ballot}")
             }

@@ -38,6 +38,10 @@ pub(super) fn sections(
     if finding.kind == FindingKind::Disagreement {
         sections.push(code_block("text", &results.reason.detail.join("\n")));
     }
+    let story = results.stepped_finding().and_then(|_| results.story());
+    if let Some(text) = story.as_ref().and_then(|story| story.explanation()) {
+        sections.push(format!("**Broken rule:** {}", prose(&text)));
+    }
     let readers = results.elements.as_ref().and_then(|it| it.readers_sentence());
     sections.extend(readers.map(|sentence| prose(&line(&sentence))));
     let scenario = results.run.as_ref().and_then(|run| run.scenario.as_ref());
@@ -51,7 +55,6 @@ pub(super) fn sections(
         let version = system.version.as_deref().unwrap_or("unknown");
         sections.push(format!("**Version:** {}", prose(&visible(version, 200))));
     }
-    let story = results.stepped_finding().and_then(|_| results.story());
     let mut events = story.map(|story| story.main_events()).unwrap_or_default();
     if !events.is_empty() {
         // After a search, these reads belong to the round before shrinking, which may have had other values.

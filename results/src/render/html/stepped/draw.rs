@@ -46,17 +46,20 @@ pub fn slices(diagram: &Diagram, story: &Story<'_>) -> Vec<String> {
         let steps = rows[0].steps.start..rows[rows.len() - 1].steps.end;
         let sentences: Vec<String> = steps.clone().map(|step| story.sentence(step)).collect();
         let title = format!("Steps {} to {}", steps.start + 1, steps.end);
-        draw(diagram, number * SLICE_STEPS, rows).finish("step-slice", &title, &sentences.join(" "))
+        draw(diagram, story, number * SLICE_STEPS, rows).finish("step-slice", &title, &sentences.join(" "))
     };
     let slices = diagram.rows.chunks(SLICE_STEPS).enumerate();
     slices.map(slice).collect()
 }
 
 /// Draws consecutive rows, and the parts of later arrows that cross them.
-fn draw(diagram: &Diagram, first: usize, rows: &[Row]) -> Svg {
+fn draw(diagram: &Diagram, story: &Story<'_>, first: usize, rows: &[Row]) -> Svg {
     let (top, bottom) = (rows[0].top, rows[rows.len() - 1].bottom);
+    let is_accused = |row: usize| story.is_accused(diagram.rows[row].steps.start);
     let band = |step: usize| {
-        if step % 2 == 1 {
+        if is_accused(step) {
+            "step-band accused"
+        } else if step % 2 == 1 {
             "step-band shaded"
         } else {
             "step-band"
@@ -66,6 +69,13 @@ fn draw(diagram: &Diagram, first: usize, rows: &[Row]) -> Svg {
     svg.shifted_up(top, |svg| {
         for (step, row) in (first..).zip(rows) {
             svg.rect(band(step), [0.0, row.top, WIDTH, row.bottom - row.top], "");
+            if is_accused(step) {
+                svg.rect(
+                    "step-accused",
+                    [0.0, row.top, 4.0, row.bottom - row.top],
+                    "The explanation cites this step.",
+                );
+            }
             svg.text(
                 "step-number",
                 "end",

@@ -8,9 +8,11 @@ use std::collections::BTreeSet;
 use super::profile::{ACCEPT, PREPARE, Profile};
 use super::traffic::{Broadcast, Role, Traffic};
 use crate::content::Content;
-use crate::named_votes::BALLOT_MIN;
 use crate::search::decree::ledger::{Input, Ledger, Meaning};
 use crate::trace::{Fate, Trace, Vote, VoteEvidence};
+
+/// A smaller number may name a node.
+const BALLOT_MIN: i64 = 10;
 
 pub(super) struct Votes<'a> {
     pub(super) trace: &'a Trace,

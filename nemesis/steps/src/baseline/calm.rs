@@ -1,0 +1,156 @@
+//! Plays a round without faults or competition: one call at a time, and every message arrives in order.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use super::learn;
+use crate::stepper::{Options, Stepper, Stopped, Store};
+use crate::trace::{Action, Baseline, Operation, Trace};
+
+const STEPS_MAX: usize = 600;
+/// The most deliveries in a row. Some nodes never run out of messages.
+const DELIVERIES_MAX: usize = 120;
+/// The most waits for one call, or for a leader.
+const WAITS_MAX: usize = 24;
+const WAIT_MS: u64 = 30_000;
+/// A value that fits into a byte, and is unlike a ballot.
+const PROPOSAL: i64 = 187;
+/// Further writes show which fields vary.
+const FURTHER_WRITES: usize = 3;
+const HEARTBEAT_WAITS: usize = 3;
+
+/// Begins a round, and learns the protocol from it. `None` if the round is unlike Paxos and Raft.
+pub fn observe_baseline(finding: &Trace, stepper: &mut impl Stepper) -> Result<Option<Baseline>, Stopped> {
+    let options = stepper.options().clone();
+    stepper.begin_round()?;
+    let mut round = CalmRound {
+        stepper,
+        options: &options,
+    };
+    match &options.store {
+        Some(store) => round.play_log(store)?,
+        None => {
+            // The first proposer may skip the first phase, and some nodes may refuse all proposals.
+            let callers = finding.calls.iter().map(|call| call.node);
+            let proposer = callers.filter(|node| options.proposers.contains(node)).max();
+            if let Some(proposer) = proposer.or(options.proposers.last().copied()) {
+                round.play_decree(proposer)?;
+            }
+        }
+    }
+    Ok(learn::baseline(stepper.trace(), &options))
+}
+
+struct CalmRound<'a> {
+    stepper: &'a mut dyn Stepper,
+    options: &'a Options,
+}
+
+impl CalmRound<'_> {
+    fn is_over(&self) -> bool {
+        let trace = self.stepper.trace();
+        trace.has_finding() || trace.steps.len() >= STEPS_MAX
+    }
+
+    fn deliver_all(&mut self) -> Result<(), Stopped> {
+        for _ in 0..DELIVERIES_MAX {
+            let Some(message) = self.stepper.trace().ready().next().filter(|_| !self.is_over()) else {
+                break;
+            };
+            self.stepper.perform(Action::Deliver { message })?;
+        }
+        Ok(())
+    }
+
+    /// Lets the timers fire, except those that would begin a rival proposal.
+    fn wait(&mut self) -> Result<(), Stopped> {
+        let trace = self.stepper.trace();
+        let mut nodes = BTreeSet::from_iter(0..trace.nodes.len());
+        if self.options.store.is_none() {
+            let is_rival =
+                |node| self.options.nodes_propose_unasked && self.options.proposers.contains(&node);
+            nodes.retain(|&node| !is_rival(node) && trace.messages.iter().any(|it| it.to == node));
+            nodes.extend(trace.calls.iter().map(|call| call.node));
+        }
+        // A node that polls for its input must get its turn.
+        let mut nodes = Vec::from_iter(nodes);
+        nodes.sort_by_key(|&node| trace.messages.iter().rposition(|it| it.from == node));
+        if !self.is_over() {
+            self.stepper.wait_together(&nodes, WAIT_MS)?;
+        }
+        self.deliver_all()
+    }
+
+    /// Returns whether the last call has succeeded.
+    fn finish_call(&mut self) -> Result<bool, Stopped> {
+        self.deliver_all()?;
+        for _ in 0..WAITS_MAX {
+            if self
+                .stepper
+                .trace()
+                .calls
+                .last()
+                .is_some_and(|it| it.ended.is_none())
+            {
+                self.wait()?;
+            }
+        }
+        Ok(self.stepper.trace().calls.last().is_some_and(|it| it.is_ok()))
+    }
+
+    fn play_decree(&mut self, node: usize) -> Result<(), Stopped> {
+        self.stepper.perform(Action::Propose {
+            node,
+            value: PROPOSAL,
+        })?;
+        self.finish_call().map(drop)
+    }
+
+    fn call(&mut self, node: usize, operation: &Operation) -> Result<bool, Stopped> {
+        if self.is_over() {
+            return Ok(false);
+        }
+        self.stepper.call(node, operation)?;
+        self.finish_call()
+    }
+
+    fn write(&mut self, store: &Store, node: usize) -> Result<bool, Stopped> {
+        self.call(node, &store.write(self.stepper.trace(), 1))
+    }
+
+    fn play_log(&mut self, store: &Store) -> Result<(), Stopped> {
+        for _ in 0..WAITS_MAX {
+            self.wait()?;
+            let Some(node) = self.busiest_server() else {
+                continue;
+            };
+            if !self.write(store, node)? {
+                continue;
+            }
+            for _ in 0..FURTHER_WRITES {
+                self.write(store, node)?;
+            }
+            for _ in 0..HEARTBEAT_WAITS {
+                self.wait()?;
+            }
+            if let Some(reader) = self
+                .busiest_server()
+                .filter(|it| self.options.readers.contains(it))
+            {
+                self.call(reader, &store.read(1))?;
+            }
+            break;
+        }
+        Ok(())
+    }
+
+    /// The node that has lately sent the most messages, which is probably the leader.
+    fn busiest_server(&self) -> Option<usize> {
+        let messages = &self.stepper.trace().messages;
+        let count = |node: usize| messages.iter().filter(|it| it.from == node).count();
+        let servers = self.options.proposers.iter().copied();
+        servers
+            .filter(|&it| count(it) > 0)
+            .min_by_key(|&it| Reverse(count(it)))
+    }
+}

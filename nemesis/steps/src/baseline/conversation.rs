@@ -1,0 +1,345 @@
+//! A trace, read with its baseline: the phase and ballot of each request, and the request and verdict of each reply.
+
+use std::collections::BTreeSet;
+
+use super::ballots::{self, Ballot, DISTINCT_MIN};
+use super::forms::Forms;
+use super::parts::{self, Pairing, Part, Verdict};
+use crate::trace::{Baseline, Fate, Outcome, Phase, Trace};
+
+/// The rules compare all pairs of messages.
+const MESSAGES_MAX: usize = 6000;
+/// An entry of a log has an index, a ballot and a command.
+const REPORT_NUMBERS_MIN: usize = 3;
+/// A handwritten step file may have smaller values, which are often equal to a term or an index.
+pub(crate) const DISTINCT_VALUE_MIN: i64 = 100;
+
+pub(crate) struct Conversation<'a> {
+    pub(crate) trace: &'a Trace,
+    pub(crate) baseline: &'a Baseline,
+    pub(crate) parts: Vec<Part>,
+    pub(crate) voters: BTreeSet<usize>,
+    /// `ballot` or `term`.
+    pub(crate) ballot_noun: &'static str,
+    /// The values that clients have proposed, written or got.
+    pub(crate) values: BTreeSet<i64>,
+    forms: Forms,
+    /// For each part that is a request, the position of its form.
+    request_forms: Vec<Option<usize>>,
+}
+
+/// A reply that certainly grants a request of one of the phases.
+#[derive(Clone, Copy)]
+pub(crate) struct Consent<'a> {
+    pub(crate) request: &'a Part,
+    pub(crate) reply: &'a Part,
+    pub(crate) ballot: &'a Ballot,
+}
+
+impl<'a> Conversation<'a> {
+    /// `None` if the trace has no baseline, is very long or incomplete, or its requests have no ballots.
+    pub(crate) fn new(trace: &'a Trace) -> Option<Conversation<'a>> {
+        let baseline = trace
+            .baseline
+            .as_ref()
+            .filter(|_| trace.messages.len() <= MESSAGES_MAX)?;
+        // A stored trace lacks the messages of its fills, so their writes would seem to have reached no node.
+        let has_messages = |step: usize| trace.sent_in(step).any(|it| it.fate == Fate::Delivered(step));
+        if (0..trace.steps.len()).any(|step| trace.is_fill(step) && !has_messages(step)) {
+            return None;
+        }
+        let mut forms = Forms::new(baseline, &trace.nodes);
+        let mut parts = parts::split(trace);
+        let request_forms = Vec::from_iter(parts.iter().map(|it| forms.of_request(&it.fields)));
+        for (part, form) in parts.iter_mut().zip(&request_forms) {
+            part.phase = form.map(|form| forms.all[form].phase);
+        }
+        ballots::locate(&mut forms, trace, &parts)?;
+        let prepare = forms.all.iter().find(|it| it.phase == Phase::Prepare)?;
+        let key = prepare.ballot_keys.first()?;
+        // Terms count from 1, and a ballot often has the number of its node.
+        let is_count = prepare.ballot_keys.len() == 1 && prepare.request().number(key) < Some(DISTINCT_MIN);
+        let name = key.to_lowercase();
+        let is_term = name.contains("term") || baseline.is_log && is_count && !name.contains("ballot");
+        let results = trace.calls.iter().filter_map(|call| match &call.outcome {
+            Outcome::Ok(result) => result.as_i64(),
+            _ => None,
+        });
+        let mut conversation = Conversation {
+            trace,
+            baseline,
+            parts,
+            voters: baseline.voters.clone(),
+            ballot_noun: if is_term { "term" } else { "ballot" },
+            values: trace
+                .calls
+                .iter()
+                .filter_map(|it| it.value())
+                .chain(results)
+                .collect(),
+            forms,
+            request_forms,
+        };
+        conversation.read_requests();
+        conversation.pair_replies();
+        conversation.judge_replies();
+        if baseline.is_log {
+            // The baseline may have missed a slow voter.
+            let votes = conversation
+                .consents()
+                .filter(|it| it.request.phase == Some(Phase::Prepare));
+            let nodes = Vec::from_iter(votes.flat_map(|it| [it.request.from, it.reply.from]));
+            conversation.voters.extend(nodes);
+        }
+        Some(conversation)
+    }
+
+    fn read_requests(&mut self) {
+        let is_decree = !self.baseline.is_log;
+        for (part, form) in self.parts.iter_mut().zip(&self.request_forms) {
+            let Some(form) = form.map(|it| &self.forms.all[it]) else {
+                continue;
+            };
+            part.ballot = Ballot::read(&form.ballot_keys, &part.fields);
+            if part.ballot.is_none() && form.phase != Phase::Announce {
+                part.phase = Some(Phase::Other);
+            }
+            if is_decree && matches!(form.phase, Phase::Accept | Phase::Announce) {
+                let field = form
+                    .request()
+                    .numeric()
+                    .filter(|it| Some(it.1) == self.baseline.value)
+                    .last();
+                part.value = field.and_then(|(key, _)| part.fields.number(key));
+                self.values.extend(part.value.filter(|&it| it > 0));
+            }
+            // A proposer that asks in turn has not needed all acceptors in the baseline.
+            if is_decree && form.phase == Phase::Prepare {
+                self.voters.insert(part.to);
+            }
+        }
+    }
+
+    fn verdict(&self, request: &Part, reply: &Part) -> Verdict {
+        let Some(form) = self.request_forms[request.index] else {
+            return Verdict::Unclear;
+        };
+        let has_value = || {
+            let is_value =
+                |it: &i64| self.values.contains(it) && (*it >= DISTINCT_VALUE_MIN || !self.baseline.is_log);
+            reply.numbers().iter().any(is_value)
+        };
+        let has_report =
+            request.phase == Some(Phase::Prepare) && (self.is_long(request, reply) || has_value());
+        let is_unreadable = reply.fields.all.is_empty() && reply.is_cut;
+        match self
+            .forms
+            .verdict(&self.forms.all[form], request, &reply.fields, has_report)
+        {
+            _ if is_unreadable => Verdict::Unclear,
+            verdict => verdict,
+        }
+    }
+
+    fn pair_replies(&mut self) {
+        let parts = &self.parts;
+        let mut pairing = Pairing::new(self.trace, parts.iter().filter(|it| it.phase.is_some()));
+        let mut requests: Vec<Option<usize>> = Vec::new();
+        for reply in parts {
+            let may_grant = |request: &Part| {
+                let keys =
+                    self.request_forms[request.index].map_or(&[][..], |it| &self.forms.all[it].echo_keys);
+                let echo = Ballot::read(keys, &reply.fields);
+                self.verdict(request, reply) >= Verdict::Extended
+                    && (echo.is_none() || echo == request.ballot)
+            };
+            // A proposer asks itself without a message, but its vote may go to the learners.
+            let is_own_request = |it: &&Part| {
+                let is_own = (it.from, it.sent, it.phase) == (reply.from, reply.sent, Some(Phase::Accept));
+                is_own && it.value.is_some_and(|value| reply.carries(value)) && may_grant(it)
+            };
+            requests.push(match reply.original {
+                _ if reply.phase.is_some() => None,
+                Some(original) => requests[original],
+                None => (parts.iter().find(is_own_request).map(|it| it.index))
+                    .or_else(|| pairing.request(parts, reply, may_grant)),
+            });
+        }
+        for (reply, request) in self.parts.iter_mut().zip(requests) {
+            reply.request = request;
+            let form = request.and_then(|it| self.request_forms[it]);
+            let Some(form) = form.map(|it| &mut self.forms.all[it]) else {
+                continue;
+            };
+            reply.echo = Ballot::read(&form.echo_keys, &reply.fields);
+            let counters = reply.fields.numeric().filter(|it| it.1 > 1);
+            form.counters.extend(counters.map(|it| it.0.to_owned()));
+        }
+    }
+
+    fn judge_replies(&mut self) {
+        for index in 0..self.parts.len() {
+            let reply = &self.parts[index];
+            let Some(request) = self.request_of(reply) else {
+                continue;
+            };
+            let is_contested = self.parts.iter().any(|it| {
+                let is_known = it.from == reply.from && it.sent <= reply.sent
+                    || it.to == reply.from && it.has_arrived_by(reply.sent);
+                let is_rival =
+                    it.ballot > request.ballot || it.ballot == request.ballot && it.from != request.from;
+                is_known && is_rival
+            });
+            let is_repeated = |it: &Part| {
+                it.index != request.index
+                    && it.ballot == request.ballot
+                    && it.phase == request.phase
+                    && it.to == request.to
+            };
+            self.parts[index].verdict = match self.verdict(request, reply) {
+                Verdict::Extended if is_contested => Verdict::Unclear,
+                Verdict::Extended => Verdict::Consent,
+                // An acceptor has no reason to refuse, so this may be another form of consent.
+                Verdict::Refusal
+                    if !self.baseline.is_log && !is_contested && !self.parts.iter().any(is_repeated) =>
+                {
+                    Verdict::Unclear
+                }
+                verdict => verdict,
+            };
+        }
+    }
+
+    /// The key of a written value in a request, unless that key is only a position.
+    fn value_key(&self) -> Option<&str> {
+        let request = self
+            .forms
+            .all
+            .iter()
+            .find(|it| it.phase == Phase::Accept)?
+            .request();
+        let (key, _) = request.numeric().find(|it| Some(it.1) == self.baseline.value)?;
+        (!key.starts_with('#')).then_some(key)
+    }
+
+    /// Whether a written value can be told from terms and indexes.
+    pub(crate) fn can_trace(&self, value: i64) -> bool {
+        self.baseline.value.is_some() && (value >= DISTINCT_VALUE_MIN || self.value_key().is_some())
+    }
+
+    /// Whether a part has a written value. For any other part than a request to store entries, that may be a guess.
+    pub(crate) fn has_write(&self, part: &Part, value: i64) -> bool {
+        match part.phase {
+            _ if value >= DISTINCT_VALUE_MIN || !part.carries(value) => part.carries(value),
+            Some(Phase::Accept) => part
+                .fields
+                .numeric()
+                .any(|it| Some(it.0) == self.value_key() && it.1 == value),
+            Some(phase) => phase == Phase::Heartbeat,
+            None => self
+                .request_of(part)
+                .is_none_or(|request| self.is_long(request, part)),
+        }
+    }
+
+    /// Whether a reply has so many more numbers than the usual consent that it may report entries of a log.
+    fn is_long(&self, request: &Part, reply: &Part) -> bool {
+        let consents = self.request_forms[request.index]
+            .iter()
+            .flat_map(|&it| self.forms.all[it].consents());
+        reply.numbers().len() >= consents.map(|it| it.numbers.len()).max().unwrap_or(0) + REPORT_NUMBERS_MIN
+    }
+
+    pub(crate) fn request_of(&self, reply: &Part) -> Option<&Part> {
+        reply.request.map(|request| &self.parts[request])
+    }
+
+    /// The requests of a phase, each with its ballot.
+    pub(crate) fn requests(&self, phase: Phase) -> impl DoubleEndedIterator<Item = (&Part, &Ballot)> + Clone {
+        let requests = self.parts.iter().filter(move |it| it.phase == Some(phase));
+        requests.filter_map(|it| Some((it, it.ballot.as_ref()?)))
+    }
+
+    /// In the order of sending. A vote that goes to several nodes is in the list several times.
+    pub(crate) fn consents(&self) -> impl DoubleEndedIterator<Item = Consent<'_>> + Clone {
+        let replies = self.parts.iter().filter(|it| it.verdict == Verdict::Consent);
+        replies.filter_map(|reply| {
+            let request = self.request_of(reply)?;
+            let ballot = request
+                .ballot
+                .as_ref()
+                .filter(|_| request.phase != Some(Phase::Announce))?;
+            Some(Consent {
+                request,
+                reply,
+                ballot,
+            })
+        })
+    }
+
+    /// The parts that have reached a node by a step, in the order of their arrival.
+    pub(crate) fn inbox(&self, node: usize, last: usize) -> Vec<&Part> {
+        let mut parts = Vec::from_iter(
+            self.parts
+                .iter()
+                .filter(|it| it.to == node && it.has_arrived_by(last)),
+        );
+        parts.sort_by_key(|it| it.arrived);
+        parts
+    }
+
+    /// Whether a part may be a consent to a request that passes a test. A reply to an unknown request may be any reply.
+    pub(crate) fn may_grant(&self, reply: &Part, is_wanted: impl Fn(&Part) -> bool) -> bool {
+        match self.request_of(reply) {
+            Some(request) => reply.verdict != Verdict::Refusal && is_wanted(request),
+            None => {
+                let mut requests = self
+                    .parts
+                    .iter()
+                    .filter(|it| it.phase.is_some() && it.to == reply.from);
+                reply.phase.is_none()
+                    && requests.any(|it| {
+                        it.has_arrived_by(reply.sent)
+                            && is_wanted(it)
+                            && (reply.is_opaque() || self.verdict(it, reply) != Verdict::Refusal)
+                    })
+            }
+        }
+    }
+
+    /// Whether a node has sent something that the baseline does not explain, between two steps.
+    pub(crate) fn sends_unknown(&self, node: usize, first: usize, last: usize) -> bool {
+        let mut own = self
+            .parts
+            .iter()
+            .filter(|it| it.from == node && (first..=last).contains(&it.sent));
+        own.any(|it| it.phase.is_none() && it.request.is_none())
+    }
+
+    /// Whether a node is a voter whose consent to its own requests no message shows.
+    pub(crate) fn votes_unseen(&self, node: usize) -> bool {
+        self.voters.contains(&node)
+            && !self
+                .parts
+                .iter()
+                .any(|it| it.from == it.to && it.ballot.is_some())
+    }
+
+    pub(crate) fn majority(&self) -> usize {
+        self.voters.len() / 2 + 1
+    }
+
+    /// Whether the replies to two requests have the same type, so that they mean the same.
+    pub(crate) fn is_answered_like_accept(&self, request: &Part) -> bool {
+        let consent = |form: usize| self.forms.all[form].consents().next();
+        let accept = self
+            .forms
+            .all
+            .iter()
+            .position(|it| it.phase == Phase::Accept)
+            .and_then(consent);
+        let own = self.request_forms[request.index].and_then(consent);
+        own.zip(accept)
+            .is_some_and(|(own, accept)| self.forms.types.are_alike(own, accept))
+    }
+}

@@ -1,0 +1,175 @@
+//! A value is decided only with the votes of a quorum in one ballot, and a read finds a decided value.
+
+use std::collections::BTreeSet;
+
+use super::commitments::first_accepts;
+use super::quorums::{is_short, miscount};
+use super::wording::{Link, Rule, Wording};
+use crate::baseline::{Ballot, Consent, Conversation, Part};
+use crate::trace::{Call, Outcome, Phase};
+
+const FEW_VOTES: Rule = Rule {
+    code: "too-few-votes",
+    sentence: "A value is decided only when a quorum has voted for it in one ballot.",
+};
+const OWN_VOTE: Rule = Rule {
+    code: "broken-promise",
+    sentence: "A proposer's own acceptor must refuse a ballot below its promise, and the proposer must not count that refusal.",
+};
+const EMPTY_READ: Rule = Rule {
+    code: "empty-read",
+    sentence: "A read may return no value only if a quorum has reported no vote since the read began, or under a lease that keeps rivals out.",
+};
+
+pub(super) fn check(round: &Conversation<'_>) -> Vec<Link> {
+    let calls = round.trace.calls.iter();
+    let links = calls.filter_map(|call| match &call.outcome {
+        Outcome::Ok(result) if result.is_null() && call.argument.is_none() => empty_read(round, call),
+        Outcome::Ok(result) => early_decision(round, call, result.as_i64()?),
+        _ => None,
+    });
+    links.collect()
+}
+
+/// The consent to a higher ballot that forbids a proposer to vote for its own request.
+fn higher_promise<'a>(round: &'a Conversation<'_>, accept: &Part) -> Option<Consent<'a>> {
+    round.consents().find(|it| {
+        it.reply.from == accept.from
+            && it.reply.index < accept.index
+            && Some(it.ballot) > accept.ballot.as_ref()
+    })
+}
+
+/// The acceptors that may have voted for a request or its siblings by a step.
+fn voters(round: &Conversation<'_>, accept: &Part, step: usize) -> BTreeSet<usize> {
+    let is_wanted = |it: &Part| {
+        it.phase == Some(Phase::Accept) && (&it.ballot, it.value) == (&accept.ballot, accept.value)
+    };
+    let replies = round
+        .parts
+        .iter()
+        .filter(|it| it.sent <= step && round.may_grant(it, is_wanted));
+    let has_own_vote = round.votes_unseen(accept.from) && higher_promise(round, accept).is_none();
+    let nodes = replies
+        .map(|it| it.from)
+        .chain(has_own_vote.then_some(accept.from));
+    nodes.filter(|it| round.voters.contains(it)).collect()
+}
+
+/// The requests for a value with the most votes by a step, and their voters.
+fn best_attempt<'a>(
+    round: &'a Conversation<'_>,
+    value: i64,
+    step: usize,
+) -> Option<(&'a Part, &'a Ballot, BTreeSet<usize>)> {
+    let accepts = first_accepts(round).filter(|it| it.0.value == Some(value) && it.0.sent <= step);
+    accepts
+        .map(|(accept, ballot)| (accept, ballot, voters(round, accept, step)))
+        .max_by_key(|it| it.2.len())
+}
+
+pub(super) fn may_be_chosen(round: &Conversation<'_>, value: i64, step: usize) -> bool {
+    best_attempt(round, value, step).is_some_and(|it| !is_short(round, Phase::Accept, it.2.len()))
+}
+
+fn early_decision(round: &Conversation<'_>, call: &Call, value: i64) -> Option<Link> {
+    let ended = call.ended?;
+    if may_be_chosen(round, value, ended) {
+        return None;
+    }
+    let mut announcements = round
+        .parts
+        .iter()
+        .filter(|it| it.phase == Some(Phase::Announce) && it.value == Some(value));
+    let announcement = announcements.find(|it| it.sent <= ended);
+    let (node, step, verb) = announcement.map_or((call.node, ended, "returns"), |it| {
+        (it.from, it.sent, "announces")
+    });
+    let words = Wording::new(round);
+    let deed = format!("{verb} {} in {}", words.value(value), words.step(step));
+    let Some((accept, ballot, voters)) = best_attempt(round, value, step) else {
+        let is_hidden = round
+            .parts
+            .iter()
+            .any(|it| it.phase.is_none() && it.request.is_none() && (it.is_opaque() || it.carries(value)));
+        let facts = format!(
+            "{} {deed}, although no node has asked for votes for that value.",
+            words.node(node)
+        );
+        return (!is_hidden).then(|| words.link(FEW_VOTES, node, step, facts));
+    };
+    let is_wanted = |it: &Part| {
+        it.phase == Some(Phase::Accept) && (&it.ballot, it.value) == (&accept.ballot, accept.value)
+    };
+    let detail = miscount(round, node, step, is_wanted);
+    let lacks_own_vote =
+        round.votes_unseen(node) && accept.from == node && !is_short(round, Phase::Accept, voters.len() + 1);
+    if let Some(promise) = higher_promise(round, accept).filter(|_| lacks_own_vote && detail.is_none()) {
+        let facts = format!(
+            "{} consents to {} in {}, and yet {deed}, which needs its own vote for its request with {} of {}.",
+            words.node(node),
+            words.ballot(promise.ballot),
+            words.step(promise.reply.sent),
+            words.ballot(ballot),
+            words.step(accept.sent),
+        );
+        return Some(
+            words
+                .link(OWN_VOTE, node, step, facts)
+                .remembering(round.trace, promise.reply.sent..=accept.sent),
+        );
+    }
+    let (voters, quorum) = (words.only(&voters), round.majority());
+    let facts = format!(
+        "{} {deed}, when {voters} can have voted for it in one ballot; a quorum is {quorum}.",
+        words.node(node)
+    );
+    Some(words.link(FEW_VOTES, node, step, facts).with_detail(detail))
+}
+
+/// Only the last call can be the violation. Earlier empty reads may be allowed to lag.
+fn empty_read(round: &Conversation<'_>, read: &Call) -> Option<Link> {
+    let (trace, ended) = (round.trace, read.ended?);
+    let result = |call: &Call| match &call.outcome {
+        Outcome::Ok(result) => result.as_i64(),
+        _ => None,
+    };
+    let earlier = trace
+        .calls
+        .iter()
+        .find(|it| result(it).is_some() && it.ended < Some(read.started))?;
+    let value = result(earlier)?;
+    let is_only_violation =
+        trace.disagreement.is_none() && trace.calls.iter().filter_map(result).all(|it| it == value);
+    if !trace.is_violation
+        || !is_only_violation
+        || trace.calls.iter().any(|it| it.is_ok() && it.ended > read.ended)
+    {
+        return None;
+    }
+    let mut fresh = round.inbox(read.node, ended);
+    fresh.retain(|it| it.phase.is_none() && round.request_of(it).unwrap_or(it).sent >= read.started);
+    let words = Wording::new(round);
+    let (node, answers) = (
+        words.node(read.node),
+        format!("answers the read in {} with no value", words.step(ended)),
+    );
+    if let Some(report) = fresh.iter().find(|it| it.carries(value)) {
+        let (value, sender) = (words.value(value), words.node(report.from));
+        let facts = format!(
+            "{node} hears of {value} from {sender} in {}, and yet {answers}.",
+            words.step(report.arrived?)
+        );
+        return Some(words.link(EMPTY_READ, read.node, ended, facts));
+    }
+    let nodes = fresh.iter().map(|it| it.from).chain([read.node]);
+    let nodes = BTreeSet::from_iter(nodes.filter(|it| round.voters.contains(it)));
+    let facts = format!(
+        "{node} {answers}, when {} can have reported to it since the read began, although {} has returned {} in {}.",
+        words.only(&nodes),
+        words.node(earlier.node),
+        words.value(value),
+        words.step(earlier.ended?),
+    );
+    is_short(round, Phase::Prepare, nodes.len()).then(|| words.link(EMPTY_READ, read.node, ended, facts))
+}

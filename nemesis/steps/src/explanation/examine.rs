@@ -1,0 +1,45 @@
+//! Stores the explanation in a trace, after the replays that test its restarts.
+
+use super::{events, explain, first_link};
+use crate::baseline::Conversation;
+use crate::replay::replay_changed;
+use crate::script::{Handling, Instruction, Script};
+use crate::stepper::{Stepper, Stopped};
+use crate::trace::Trace;
+
+/// The most restarts that get a replay.
+const EXPERIMENTS_MAX: usize = 3;
+
+/// Adds the votes, the elections and the explanation to a finding that has its [baseline](crate::observe_baseline). Only a
+/// suspected restart needs the stepper.
+pub fn examine(mut trace: Trace, stepper: &mut impl Stepper) -> Trace {
+    let Some(round) = Conversation::new(&trace) else {
+        return trace;
+    };
+    let suspects = first_link(&round).map(|link| link.restarts).unwrap_or_default();
+    if round.baseline.is_log {
+        trace.elections = events::elections(&round);
+    } else {
+        (trace.votes, trace.phases) = (events::votes(&round), events::phases(&round));
+    }
+    for step in suspects.into_iter().take(EXPERIMENTS_MAX) {
+        if is_needed(&trace, step, stepper) == Ok(true) {
+            trace.needed_restarts.push(step);
+            break;
+        }
+    }
+    trace.explanation = explain(&trace);
+    trace
+}
+
+/// Whether the finding disappears without the restart of a step. A replay that differs even before that step shows nothing.
+fn is_needed(trace: &Trace, restart: usize, stepper: &mut impl Stepper) -> Result<bool, Stopped> {
+    let mut script = Script::from_trace(trace);
+    match &mut script.steps[restart].instruction {
+        Instruction::Handle(handling, _) => *handling = Handling::Deliver,
+        _ => drop(script.steps.remove(restart)),
+    }
+    let replayed = replay_changed(&script, &Vec::from_iter(trace.actor(restart)), stepper)?;
+    let differs_early = replayed.first_failure().is_some_and(|it| it.step <= restart);
+    Ok(!stepper.trace().has_finding() && !differs_early)
+}

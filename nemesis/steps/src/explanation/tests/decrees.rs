@@ -1,0 +1,211 @@
+//! The rules for a decree. No word of these messages says what it means.
+
+use super::notation::System;
+
+const CALM: &str = "
+    n3 proposes 187 | n1,n2 1a 13
+    n3>n1 1a << 1b 13 0 0 | n1,n2 2a 13 187
+    n3>n2 1a << 1b 13 0 0
+    n3>n1 2a << 2b 13 | = 187";
+
+/// In five steps, n1 gets 106 chosen with n2.
+const CHOSEN: &str = "
+    n1 proposes 106 | n2,n3 1a 11
+    n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+    n1>n2 2a << 2b 11 | = 106";
+
+fn paxos() -> System {
+    System::new(3, CALM)
+}
+
+#[test]
+fn a_vote_below_a_promise_is_named_unless_it_is_a_refusal() {
+    paxos().check(
+        "broken-promise",
+        "n2 promises ballot 13 in step 5, and yet votes for 106 with ballot 11 in step 6. An acceptor must",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a < 1b 13 0 0
+         n1>n2 2a < «2b 11¦ZZ 11 13»",
+    );
+}
+
+#[test]
+fn a_reply_with_the_higher_ballot_is_no_vote() {
+    paxos().check(
+        "broken-promise",
+        "n2 promises ballot 13",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a < 1b 13 0 0
+         n1>n2 2a < 2b «11¦13»",
+    );
+}
+
+#[test]
+fn a_ballot_may_be_a_structure() {
+    let spelled = |text: &str| {
+        let ballot = |node| format!(r#"{{"ballot":{{"node":{node},"round":1}}}}"#);
+        text.replace("11", &ballot(1)).replace("13", &ballot(3))
+    };
+    let round = "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a < 1b 13 0 0
+         n1>n2 2a < «2b¦ZZ» 11";
+    System::new(3, &spelled(CALM)).check(
+        "broken-promise",
+        "n2 promises ballot 1.3 in step 5",
+        &spelled(round),
+    );
+}
+
+#[test]
+fn a_proposer_must_not_count_its_own_refusal() {
+    paxos().check(
+        "broken-promise",
+        "n1 consents to ballot 13 in step 4, and yet returns 106 in step 7, which needs its own vote",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a < 1b 11 0 0
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n«1¦2» 1a < «1b 13 0 0¦ZZ 13»
+         n2>n1 1b | n2,n3 2a 11 106
+         n1>n2 2a << 2b 11 | = 106",
+    );
+}
+
+#[test]
+fn one_ballot_of_two_proposers_is_named() {
+    paxos().check(
+        "shared-ballot",
+        "n1 and n3 both use ballot 10: n2 consents to n1 in step 2 and to n3 in step 5, and yet votes for n1's 106 in step 6.",
+        "n1 proposes 106 | n2,n3 1a 10
+         n1>n2 1a << 1b 10 0 0 | n2,n3 2a 10 106
+         n3 proposes 107 | n1,n2 1a 10
+         n3>n2 1a < «1b 10 0 0¦ZZ 10»
+         n1>n2 2a < 2b 10",
+    );
+}
+
+#[test]
+fn a_ballot_has_one_value() {
+    paxos().check(
+        "two-values-in-one-ballot",
+        "n1 asks for votes for 106 with ballot 11 in step 3, and yet for 107 with the same ballot in step 4.",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n1 proposes 107 | n2,n3 2a 11 «107¦106»",
+    );
+}
+
+#[test]
+fn a_promise_for_an_earlier_ballot_does_not_count() {
+    paxos().check(
+        "too-few-promises",
+        "n1 asks for votes for 106 in step 4, when it can have the promise of only n1 for ballot 21; a quorum is 2. \
+         The reply of n2 in step 4 answers another request, of step 1.",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1 waits | n2,n3 1a 21
+         n1>n2 1a «11 << 1b 11¦21 << 1b 21» 0 0 | n2,n3 2a 21 106",
+    );
+}
+
+#[test]
+fn only_the_lowest_ballot_may_skip_the_first_phase() {
+    paxos().check(
+        "too-few-promises",
+        "n1 asks for votes for 106 in step 4",
+        "n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a << 1b 13 0 0 | n1,n2 2a 13 107
+         n1 proposes 106 | n2,n3 2a «21¦11» 106",
+    );
+}
+
+#[test]
+fn a_promise_reports_the_last_vote_with_its_ballot() {
+    for (report, flaw) in [
+        ("0 0", "does not report that vote"),
+        ("0 106", "reports that value with another ballot"),
+    ] {
+        paxos().check(
+            "wrong-report",
+            &format!("n2 votes for 106 with ballot 11 in step 4, and yet its promise in step 7 {flaw}."),
+            &format!(
+                "{CHOSEN}
+                 n3 proposes 107 | n1,n2 1a 13
+                 n3>n2 1a << 1b 13 «{report}¦11 106» | n1,n2 2a 13 «107¦106»"
+            ),
+        );
+    }
+}
+
+#[test]
+fn a_proposer_takes_the_reported_value() {
+    paxos().check(
+        "wrong-choice",
+        "n3 hears in step 8 that n2 has voted for 106 with ballot 11, the highest vote among its promises, and yet asks for votes for 107",
+        &format!(
+            "{CHOSEN}
+             n3 proposes 107 | n1,n2 1a 13
+             n3>n2 1a << 1b 13 11 106 | n1,n2 2a 13 «107¦106»"
+        ),
+    );
+}
+
+#[test]
+fn a_proposer_may_ignore_a_report_if_it_has_a_quorum_without_it() {
+    paxos().check(
+        "wrong-choice",
+        "n3 hears in step",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n1 1a << 1b 13 11 106
+         «n3 waits¦n3>n2 1a << 1b 13 0 0» | n1,n2 2a 13 107",
+    );
+}
+
+#[test]
+fn a_counted_refusal_is_named() {
+    paxos().check(
+        "too-few-votes",
+        "n1 returns 106 in step 7, when only n1 can have voted for it in one ballot; a quorum is 2. The reply of n2 in step 7 is a refusal.",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a < 1b 13 0 0
+         n1>n«2 2a << NO 11 13 0¦3 2a << 2b 11» | = 106",
+    );
+}
+
+#[test]
+fn a_small_second_quorum_is_legal_after_a_large_first_quorum() {
+    let round = "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0
+         n1>n3 1a << 1b 11 0 0 | n2,n3 2a 11 106 | = 106";
+    let flexible = System::new(3, &format!("{round}\n n1>n2 2a << 2b 11"));
+    assert_eq!(flexible.baseline.as_ref().unwrap().quorums, [3, 1]);
+    assert_eq!(crate::explain(&flexible.trace(round)), None);
+    assert_eq!(
+        crate::explain(&paxos().trace(round)).unwrap().rule,
+        "too-few-votes"
+    );
+}
+
+#[test]
+fn an_empty_read_needs_a_quorum() {
+    paxos().check(
+        "empty-read",
+        "n3 answers the read in step 6 with no value, when only n3 can have reported to it since the read began",
+        &format!("{CHOSEN}\n n3 reads «¦| n2 QUERY\n n3>n2 QUERY << REPORT» | = null"),
+    );
+}
+
+#[test]
+fn a_protocol_with_one_phase_is_not_recognised() {
+    let broadcast = System::new(3, "n3 proposes 187 | n1,n2 SET 187\n n3>n1 SET << DONE | = 187");
+    assert_eq!(broadcast.baseline, None);
+    assert_eq!(crate::explain(&broadcast.trace("n1 proposes 106 | = 106")), None);
+}

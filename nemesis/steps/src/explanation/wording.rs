@@ -1,0 +1,128 @@
+//! The sentences about a broken link. Each step that they cite is recorded.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use crate::baseline::{Ballot, Conversation};
+use crate::trace::{Explanation, Trace};
+
+/// A rule of a protocol. The code is stable, and the sentence ends an explanation.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Rule {
+    pub(super) code: &'static str,
+    pub(super) sentence: &'static str,
+}
+
+/// A broken link of the safety argument.
+pub(super) struct Link {
+    /// The step in which the link breaks.
+    pub(super) step: usize,
+    node: usize,
+    rule: Rule,
+    facts: String,
+    cited: BTreeSet<usize>,
+    detail: Option<Detail>,
+    /// The restarts of the node that may have made it forget.
+    pub(super) restarts: Vec<usize>,
+}
+
+/// A further sentence, and the steps that it cites.
+pub(super) struct Detail(String, BTreeSet<usize>);
+
+impl Link {
+    pub(super) fn with_detail(self, detail: Option<Detail>) -> Link {
+        Link { detail, ..self }
+    }
+
+    /// Notes that the node should have remembered something during these steps.
+    pub(super) fn remembering(self, trace: &Trace, steps: RangeInclusive<usize>) -> Link {
+        let is_own_restart = |&step: &usize| trace.is_restart(step) && trace.actor(step) == Some(self.node);
+        // A node loses power after it has handled the message of that step.
+        let restarts = (*steps.start()..*steps.end()).filter(is_own_restart).collect();
+        Link { restarts, ..self }
+    }
+
+    pub(super) fn explanation(mut self, trace: &Trace) -> Explanation {
+        if let Some(&step) = self.restarts.iter().find(|it| trace.needed_restarts.contains(it)) {
+            let (node, number) = (&trace.nodes[self.node], step + 1);
+            let sentence = format!(
+                "{node} restarts in between, in step {number}, and a replay without that restart passes."
+            );
+            self.detail = Some(Detail(sentence, BTreeSet::from([step])));
+        }
+        let mut sentences = vec![self.facts];
+        if let Some(Detail(sentence, cited)) = self.detail {
+            sentences.push(sentence);
+            self.cited.extend(cited);
+        }
+        sentences.push(self.rule.sentence.to_owned());
+        Explanation {
+            rule: self.rule.code.to_owned(),
+            text: sentences.join(" "),
+            node: self.node,
+            steps: Vec::from_iter(self.cited),
+        }
+    }
+}
+
+/// Spells the parts of one sentence.
+pub(super) struct Wording<'a> {
+    round: &'a Conversation<'a>,
+    cited: RefCell<BTreeSet<usize>>,
+}
+
+impl<'a> Wording<'a> {
+    pub(super) fn new(round: &'a Conversation<'a>) -> Wording<'a> {
+        Wording {
+            round,
+            cited: RefCell::default(),
+        }
+    }
+
+    /// `step 4`
+    pub(super) fn step(&self, step: usize) -> String {
+        self.cited.borrow_mut().insert(step);
+        format!("step {}", step + 1)
+    }
+
+    pub(super) fn node(&self, node: usize) -> &str {
+        &self.round.trace.nodes[node]
+    }
+
+    /// `only n1 and n2`, or `no node`.
+    pub(super) fn only(&self, nodes: &BTreeSet<usize>) -> String {
+        match Vec::from_iter(nodes.iter().map(|&it| self.node(it))).split_last() {
+            None => "no node".to_owned(),
+            Some((last, [])) => format!("only {last}"),
+            Some((last, others)) => format!("only {} and {last}", others.join(", ")),
+        }
+    }
+
+    /// The value as the system got it.
+    pub(super) fn value(&self, value: i64) -> String {
+        let spelled = self.round.trace.values.get(&value);
+        spelled.cloned().unwrap_or_else(|| value.to_string())
+    }
+
+    /// `ballot 13` or `term 2`
+    pub(super) fn ballot(&self, ballot: &Ballot) -> String {
+        format!("{} {ballot}", self.round.ballot_noun)
+    }
+
+    pub(super) fn link(&self, rule: Rule, node: usize, step: usize, facts: String) -> Link {
+        Link {
+            step,
+            node,
+            rule,
+            facts,
+            cited: self.cited.take(),
+            detail: None,
+            restarts: Vec::new(),
+        }
+    }
+
+    pub(super) fn detail(&self, sentence: String) -> Detail {
+        Detail(sentence, self.cited.take())
+    }
+}

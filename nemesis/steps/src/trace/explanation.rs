@@ -1,0 +1,83 @@
+//! What is known about the protocol of a finding, and which of its rules the round breaks.
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// How the system behaves in a round without faults or competition.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Baseline {
+    /// Whether the system has a replicated log. Otherwise it decides one value.
+    pub is_log: bool,
+    /// The nodes whose consent counts.
+    pub voters: BTreeSet<usize>,
+    /// How many voters had consented when each of the two phases ended.
+    pub quorums: [usize; 2],
+    /// The value that the round has proposed or written. `None` if the messages do not show values.
+    pub value: Option<i64>,
+    /// Whether a leader has answered a read without any message, as the holder of a lease does.
+    pub has_local_reads: bool,
+    /// The field with the type of a message, if the type is no word.
+    pub type_field: Option<String>,
+    /// Examples of each type of request.
+    pub exchanges: Vec<Exchange>,
+}
+
+/// A request in a round without competition, and the consent to it. Binary content is `0x` and its bytes in
+/// hexadecimal. The texts come from the tested system: escape them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Exchange {
+    /// The purpose of the request.
+    pub phase: Phase,
+    /// The sender of the request.
+    pub from: usize,
+    /// The receiver of the request.
+    pub to: usize,
+    /// The content of the request.
+    pub request: String,
+    /// The content of the consent. `None` if the request got no such reply.
+    pub reply: Option<String>,
+}
+
+/// The purpose of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(rename = "RequestPhase")]
+pub enum Phase {
+    /// A request for a promise, or for a vote in an election.
+    Prepare,
+    /// A request to vote for a value, or to store entries of a log.
+    Accept,
+    /// Any other request that only the leader of a log sends.
+    Heartbeat,
+    /// The announcement of a decree's value.
+    Announce,
+    /// A greeting, a probe or a pre-vote.
+    Other,
+}
+
+/// The start of a node's work as the leader of a log.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Election {
+    /// Index of the step in which the leader sent its first request.
+    pub step: usize,
+    /// The leader.
+    pub leader: usize,
+    /// The other nodes whose consent to this campaign had arrived by then.
+    pub voters: Vec<usize>,
+}
+
+/// The first step of a finding that breaks a rule of Paxos or Raft.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "StepExplanation")]
+pub struct Explanation {
+    /// The code of the broken rule, such as `broken-promise`.
+    pub rule: String,
+    /// At most three sentences: the observed facts, and then the rule. They count steps from 1.
+    pub text: String,
+    /// The node that breaks the rule.
+    pub node: usize,
+    /// The indexes of the steps that the text cites, in ascending order.
+    pub steps: Vec<usize>,
+}

@@ -1,0 +1,84 @@
+//! The explanations of findings in simulated logs, and their absence in correct logs.
+
+use steps::{Exit, Search, Stepper, Trace, examine, explain, observe_baseline};
+
+use crate::cluster::{Cluster, Replica};
+use crate::multi_paxos::MultiPaxos;
+use crate::raft::Raft;
+use crate::run;
+use crate::styles::{self, HABITS, STYLES, Setup};
+
+const ROUNDS: usize = 8;
+
+/// The explanations of the first rounds of a search, as if each had ended in a crash.
+fn accusations<R: Replica>(setup: Setup) -> Vec<String> {
+    let mut cluster = Cluster::<R>::new(setup, 1, i64::MAX);
+    let baseline = observe_baseline(&Trace::default(), &mut cluster).unwrap();
+    assert!(baseline.is_some(), "{} is not recognised", setup.name);
+    let mut search = Search::new(run::options(setup), 1);
+    search.end_progress_checks();
+    let accusation = |round: usize| {
+        search.run_round(&mut cluster).unwrap();
+        let trace = Trace {
+            baseline: baseline.clone(),
+            exit: Some(Exit {
+                node: 0,
+                status: "exit status 1".to_owned(),
+                signature: String::new(),
+            }),
+            ..cluster.trace().clone()
+        };
+        Some(format!(
+            "{}, round {round}: {}",
+            setup.name,
+            explain(&trace)?.text
+        ))
+    };
+    (1..=ROUNDS).filter_map(accusation).collect()
+}
+
+#[test]
+fn no_step_of_a_correct_log_is_accused() {
+    let others = [
+        styles::CALLS_IN_TURN,
+        styles::SINGLE_PRE_VOTE,
+        styles::OPERATED,
+        STYLES[0].with("lease"),
+    ];
+    let five = [STYLES[1], STYLES[4]].map(|setup| Setup { nodes: 5, ..setup });
+    let setups = STYLES.into_iter().chain(HABITS).chain(others).chain(five);
+    let accusations = Vec::from_iter(setups.flat_map(|setup| {
+        if setup.is_raft {
+            accusations::<Raft>(setup)
+        } else {
+            accusations::<MultiPaxos>(setup)
+        }
+    }));
+    assert!(accusations.is_empty(), "{accusations:#?}");
+}
+
+/// The rule of the shrunk finding, and whether a restart gets the blame.
+fn explained(setup: Setup) -> (String, bool) {
+    let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
+    let mut search = Search::new(run::options(setup), 1);
+    search.end_progress_checks();
+    let is_found = |_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation;
+    assert!((0..200).any(is_found), "{} is not found", setup.bug);
+    cluster.is_repeating = true;
+    let mut trace = steps::shrink(&cluster.trace().clone(), &mut cluster);
+    trace.baseline = observe_baseline(&trace, &mut cluster).unwrap();
+    let explanation = examine(trace, &mut cluster).explanation.unwrap();
+    (explanation.rule, explanation.text.contains("restart"))
+}
+
+#[test]
+fn a_restart_is_blamed_if_the_node_forgets_in_it() {
+    assert_eq!(
+        explained(STYLES[1].with("term-not-stored")),
+        ("older-term".to_owned(), true)
+    );
+    assert_eq!(
+        explained(STYLES[0].with("no-log-check")),
+        ("vote-for-stale-log".to_owned(), false)
+    );
+}
