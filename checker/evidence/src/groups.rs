@@ -1,6 +1,6 @@
 //! The groups of similar findings that the search of a run has recorded.
 
-use crate::{other_findings, stepped_stall};
+use crate::{notes, other_findings, stepped_stall};
 use history::History;
 use steps::{FindingGroup, Signature};
 
@@ -12,14 +12,7 @@ pub fn finding_groups(history: &History) -> Vec<FindingGroup> {
         (Signature::Stall { .. }, _) => group.to_other_finding().is_some_and(|it| others.contains(&it)),
         (Signature::Violation { .. } | Signature::Crash { .. }, _) => true,
     };
-    let notes = history
-        .extension_notes()
-        .iter()
-        .filter(|it| it.kind == FindingGroup::NOTE);
-    let groups = notes
-        .filter_map(|note| note.value().ok())
-        .enumerate()
-        .filter(counts);
+    let groups = notes::FINDING_GROUP.all(history).enumerate().filter(counts);
     groups.map(|(_, group)| group).filter(has_plain_files).collect()
 }
 

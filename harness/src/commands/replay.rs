@@ -53,7 +53,13 @@ pub fn confirm(options: &TestOptions) {
 
 /// Runs the replays and returns their exit code. Without a format, nothing is printed on stdout.
 fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
-    let (run, info) = find_original(&Store::at(&options.store), &options.run)?;
+    let (name, file) = super::group_file::split(&options.run);
+    anyhow::ensure!(
+        file.is_none(),
+        "`replay` repeats a whole run; to play this step file, run its test with: --schedule {}",
+        visible(&options.run, 300)
+    );
+    let (run, info) = find_original(&Store::at(&options.store), name)?;
     redaction::configure(info.redaction());
     let shown = visible(&run.path().display().to_string(), 200);
     let results = run.results().with_context(|| {

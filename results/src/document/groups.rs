@@ -1,13 +1,13 @@
 //! The groups of similar findings of a search, and the commands that work on their step files.
 
 use super::stepped::{STEPS_FILE, TRACE_FILE, read_trace};
-use super::{Checked, FindingKind, Results};
+use super::{Checked, FindingKind, Results, crash_signature};
 use crate::redaction::Redaction;
 use crate::story;
 use crate::text::{capitalized, count, counted, line, listed, visible};
 use evidence::round::Round;
 use evidence::{agreement, crashes};
-use history::exit::NodeExit;
+use history::exit::{ExitRecord, NodeExit};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use steps::{Circumstance, FindingGroup, Signature, StepKind, Symptom, Trace};
@@ -61,9 +61,12 @@ impl GroupRow {
     pub(crate) fn description(&self) -> String {
         let files = Vec::from_iter(self.group.examples.iter().map(|it| it.file.as_str()));
         let doubt = if self.is_confirmed() { "" } else { UNCONFIRMED };
+        let mut sentence = self.short_sentence();
+        if !sentence.ends_with(['.', '…']) {
+            sentence.push('.');
+        }
         line(&format!(
-            "{} {}. Steps: {}.{doubt}",
-            self.short_sentence(),
+            "{sentence} {}. Steps: {}.{doubt}",
             self.frequency(),
             files.join(", ")
         ))
@@ -201,15 +204,18 @@ fn describe(
             (FindingKind::Disagreement, code.as_str(), sentence)
         }
         Signature::Violation { code, .. } => {
-            let sentence = trace.and_then(|trace| violation_sentence(&trace, checked, redaction));
-            let sentence = sentence.unwrap_or_else(|| format!("A violation of the kind {code}."));
-            (FindingKind::Violation, code.as_str(), sentence)
+            let found = trace.and_then(|trace| violation(&trace, checked, redaction));
+            let (code, sentence) =
+                found.unwrap_or_else(|| (code, format!("A violation of the kind {code}.")));
+            (FindingKind::Violation, code, sentence)
         }
         Signature::Crash { text, .. } => {
-            let exit = trace.and_then(|trace| trace.exit);
+            let exit = trace.as_ref().and_then(|trace| trace.exit.as_ref());
             let is_bug = exit.is_some_and(|it| crashes::is_bug(&NodeExit::parse(&it.status).ending));
             let code = if is_bug { crashes::CODE } else { crashes::RULE };
-            let sentence = format!("{} crashed: {text}.", listed(&group.nodes, "and"));
+            let cause = trace.and_then(|trace| with_numbers(text, &trace));
+            let nodes = listed(&group.nodes, "and");
+            let sentence = format!("{nodes} crashed: {}.", cause.as_ref().unwrap_or(text));
             (FindingKind::Crash, code, sentence)
         }
         Signature::Stall { .. } => {
@@ -220,7 +226,8 @@ fn describe(
     (kind, code.to_owned(), sentence)
 }
 
-fn violation_sentence(trace: &Trace, checked: Checked<'_>, redaction: &Redaction) -> Option<String> {
+/// The code and the sentence of the violation in the calls of a trace.
+fn violation<'a>(trace: &Trace, checked: Checked<'_>, redaction: &Redaction) -> Option<(&'a str, String)> {
     let key = story::keys::value(trace, trace.violated_key);
     let round = Round::check(
         trace,
@@ -229,5 +236,25 @@ fn violation_sentence(trace: &Trace, checked: Checked<'_>, redaction: &Redaction
         checked.analysis.model,
         checked.settings,
     )?;
-    Some(redaction.analysis(&round.analysis).violations[0].sentence.clone())
+    let sentence = redaction.analysis(&round.analysis).violations[0].sentence.clone();
+    Some((round.violation().code, sentence))
+}
+
+/// The text of a crash's signature with the node's own words. `None` if the last step lacks these lines.
+fn with_numbers(text: &str, trace: &Trace) -> Option<String> {
+    let exit = trace.exit.as_ref()?;
+    let own = trace
+        .steps
+        .last()?
+        .log
+        .iter()
+        .filter(|line| line.node == exit.node);
+    let output = Vec::from_iter(own.map(|line| line.text.clone()));
+    let record = ExitRecord::new("", Some(exit.status.clone()), false, &output);
+    let ending = text.strip_suffix(&crash_signature(&record))?;
+    let lines = record
+        .fatal_lines
+        .iter()
+        .map(|line| format!(" · {}", line.trim()));
+    Some(format!("{ending}{}", String::from_iter(lines)))
 }

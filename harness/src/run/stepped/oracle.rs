@@ -125,7 +125,7 @@ impl<'a> Oracle<'a> {
                 return Err(Interruption::Stuck(format!("{name} exited: {status}")));
             }
             let counts = self.plan.config.evidence.counts(crashes::RULE) || crashes::is_bug(&ending);
-            if counts && !rules.tolerates_exits && !trace.has_finding() {
+            if counts && !trace.has_finding() {
                 let signature = crash_signature(&exit);
                 trace.exit = Some(Exit {
                     node,

@@ -7,11 +7,17 @@ use std::fs;
 use test_support::{NAMESPACES, PYSYNCOBJ, PYTHON, python_packages, require};
 
 /// A step file, a place in `syncobj.py`, and the text that its fix inserts before that place.
-const FIXES: [(&str, &str, &str); 4] = [
+const FIXES: [(&str, &str, &str); 5] = [
     (
         "commit-without-check",
         "leaderCommitIndex > self.__raftCommitIndex:",
         "'prevLogIdx' in message and ",
+    ),
+    (
+        "forgotten-member",
+        "self.__needLoadDumpFile = False",
+        "for entry in self.__getEntries(self.__raftLastApplied + 1):\n                \
+         if change := self.__parseChangeClusterRequest(entry[0]): self.__doChangeCluster(change)\n            ",
     ),
     (
         "restart-after-dump",
@@ -61,7 +67,11 @@ fn soak_each_step_file_passes_with_its_fix_and_fails_with_all_other_fixes() {
         let options = format!("--no-shrink --schedule {}", schedule.unwrap());
         let (fixed, other) = (Place::new(), Place::new());
         fixed.expect(0, &format!("{} {options}", with_fixes(&fixed, |it| it == name)));
-        let code = if name == "two-rejections" { 2 } else { 1 };
+        let code = if ["two-rejections", "forgotten-member"].contains(&name) {
+            2
+        } else {
+            1
+        };
         other.expect(
             code,
             &format!("{} {options}", with_fixes(&other, |it| it != name)),

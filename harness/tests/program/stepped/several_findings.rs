@@ -14,7 +14,7 @@ const LONGEST_LOG: Bug = (FIX, "up_to_date = last_index >= self.last_index");
 const GAP_RAISES: Bug = ("prev > self.last_index or ", "");
 const OVERWRITE_ASSERTS: Bug = (
     "self.log[index:] = entries[offset:]",
-    "assert index > self.last_index; self.log[index:] = entries[offset:]",
+    "assert index > self.last_index, 77; self.log[index:] = entries[offset:]",
 );
 /// A follower that lags by several entries never catches up.
 const BATCH_IGNORED: Bug = (
@@ -59,6 +59,10 @@ fn each_distinct_crash_gets_steps_and_no_exit_causes_a_stall() {
             groups.iter().any(|it| it["count"].as_u64() > Some(1)),
             "{groups:?}"
         );
+        let has_number = |it: &Value| it["sentence"].to_string().contains("AssertionError: 77");
+        assert!(groups.iter().any(has_number), "{groups:?}");
+        let other = format!("replay {}/other-steps-1.json", place.latest().display());
+        assert!(place.expect_words(255, &other).contains("--schedule"));
         let cases = [("IndexError", GAP_RAISES), ("AssertionError", OVERWRITE_ASSERTS)];
         for (error, bug, steps) in cases.map(|(error, bug)| (error, bug, steps_of(&place, error))) {
             let text = place.expect(2, &format!("{} {steps}", raft(&place, &[bug])));
@@ -127,7 +131,10 @@ fn a_replay_goes_on_after_an_early_crash_if_that_shows_a_violation() {
         place.write("steps.json", &example("longest-log.json"))
     );
     let text = place.expect(1, &format!("{} {steps}", raft(&place, &[exits, LONGEST_LOG])));
-    assert!(text.contains("AssertionError"), "{text}");
+    assert!(
+        text.contains("AssertionError") && text.contains("the node exits in this step"),
+        "{text}"
+    );
     let text = place.expect(2, &format!("{} {steps}", raft(&place, &[exits])));
     assert!(text.contains("n2 crashed in step 12"), "{text}");
 }
@@ -138,8 +145,8 @@ fn soak_a_campaign_lists_each_group_of_its_runs() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let campaign = raft(&place, &[GAP_RAISES, OVERWRITE_ASSERTS]).replacen("test", "campaign", 1);
-    let options = "--runs 2 --jobs 1 --seed 1 --nemesis partition,kill --time-limit 10m --format json";
-    let search = "--steps only --no-shrink --round-limit 15";
+    let options = "--runs 2 --jobs 1 --seed 1 --nemesis partition,kill --format json";
+    let search = "--steps only --time-limit 10m --no-shrink --round-limit 15";
     let text = place.expect(2, &format!("{campaign} {options} -- {search}"));
     let document: Value = serde_json::from_str(&text).unwrap();
     let findings = document["findings"].as_array().unwrap();

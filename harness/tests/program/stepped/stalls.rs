@@ -53,6 +53,24 @@ fn a_stall_keeps_its_step_file_if_a_wrong_answer_takes_the_headline() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
+fn soak_a_known_stall_is_counted_and_its_further_steps_stall_too() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let test = paxos(&place, &[NEEDS_ALL, BACKS_OFF], "");
+    let search =
+        "--steps only --nemesis partition --time-limit 10m --round-limit 45 --no-shrink --jobs 1 --seed 1";
+    let text = place.expect(2, &format!("{test} {search}"));
+    let group = &place.results()["finding_groups"][0];
+    assert!(group["count"].as_u64() > Some(1), "{text}");
+    let second = &group["examples"][1];
+    assert_eq!(second["is_unconfirmed"], true);
+    let steps = place.write("second.json", &place.read(second["file"].as_str().unwrap()));
+    place.expect(2, &format!("{test} --no-shrink --schedule {steps}"));
+    assert_eq!(place.results()["steps"]["progress_check"]["is_stall"], true);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
 fn soak_the_steps_of_a_crash_pass_after_the_fix_but_not_with_another_protocol() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();

@@ -81,6 +81,7 @@ const FINDINGS: [(&str, &[(&str, Expected)]); 5] = [
         "pysyncobj",
         &[
             ("commit-without-check.json --set snapshot_entries=5000", LOST),
+            ("forgotten-member.json", Stall),
             ("restart-after-dump.json --set snapshot_entries=5000", Invalid("")),
             (
                 "two-rejections.json --set snapshot_entries=5000 --set batch_bytes=100",

@@ -2,33 +2,52 @@
 
 use super::ClusterStepper;
 use crate::run::stepped::round::Found;
-use steps::{Finding, ProgressCheck};
+use evidence::crashes;
+use history::exit::NodeExit;
+use steps::{Finding, LogLine, ProgressCheck};
 
 impl ClusterStepper<'_> {
     pub(super) fn passed_crashes(&self) -> impl Iterator<Item = &Found> {
         self.round.similar.iter().filter(|it| it.trace().exit.is_some())
     }
 
-    /// Takes a known exit out of the trace. An exit still ends a progress check, which could prove nothing without the node.
+    /// Lets the round go on after the exit in its last step, if that is a known crash, or the rules tolerate any exit.
     pub(super) fn pass_known_crash(&mut self) {
-        let (Some(exit), Some(Finding::Crash), None) =
-            (&self.trace.exit, self.trace.finding(), &self.trace.progress_check)
-        else {
-            return;
+        if self.trace.finding() == Some(Finding::Crash)
+            && (self.setup.rules.tolerates_exits || self.note_if_known())
+            && let (Some(exit), Some(step)) = (self.trace.exit.take(), self.trace.steps.last_mut())
+        {
+            // A story shows few lines of a step, and prefers the first.
+            let ending = crashes::describe(&NodeExit::parse(&exit.status).ending);
+            let line = LogLine {
+                node: exit.node,
+                text: format!("(the node exits in this step: {ending}; the round goes on)"),
+                time_us: None,
+                claims_lead: false,
+            };
+            step.log.insert(0, line);
+        }
+    }
+
+    /// A known exit still ends a progress check, which could prove nothing without the node.
+    fn note_if_known(&mut self) -> bool {
+        let (Some(exit), None) = (&self.trace.exit, &self.trace.progress_check) else {
+            return false;
         };
         // A node that has crashed often does so again at its restart, and the other nodes on the same message.
         let is_repetition = self
             .passed_crashes()
             .filter_map(|earlier| earlier.trace().exit.as_ref())
             .any(|earlier| (&earlier.status, &earlier.signature) == (&exit.status, &exit.signature));
-        if !is_repetition {
-            let found = self.found();
-            if !self.setup.known_crashes.contains(&found.signature()) {
-                return;
-            }
+        if is_repetition {
+            return true;
+        }
+        let found = self.found();
+        let is_known = self.setup.known_crashes.contains(&found.signature());
+        if is_known {
             self.round.similar.push(found);
         }
-        self.trace.exit = None;
+        is_known
     }
 
     /// Keeps the round as a stall, so that a replay of its steps ends with the whole check.
