@@ -27,12 +27,12 @@ hide() {
 
 find_bug "$docs/examples/paxos.toml" --set bug=accept-below-promise --schedule "$docs/examples/accept-below-promise.json"
 hide '.bar, #steps ~ *, footer, .stepped-head p, .stepped .claim, .stepped details' > steps.html
-screenshot steps.html 1280,735 report-steps.png
+screenshot steps.html 1280,805 report-steps.png
 pngquant --force --nofs --strip --output "$docs/report-steps.png" 128 "$docs/report-steps.png"
 
 find_bug "$docs/examples/raft.toml" --schedule "$docs/examples/longest-log.json"
 hide '.bar, #steps ~ *, footer, .stepped-head p, .stepped .claim, .stepped details' > log.html
-screenshot log.html 1280,1230 report-log.png
+screenshot log.html 1280,1310 report-log.png
 pngquant --force --nofs --strip --output "$docs/report-log.png" 128 "$docs/report-log.png"
 
 find_bug --nemesis partition,kill --time-limit 15 --bug accept-below-promise
