@@ -219,21 +219,21 @@ fn a_step_file_holds_a_temporary_file_with_any_random_name() {
         "accepted_ballot.json, before renaming accepted_value.",
     );
     let mut file: Value = serde_json::from_str(&place.read("steps.json")).unwrap();
-    let mut steps = file["steps"].as_array().unwrap().iter();
-    let hold = steps.find(|it| it["do"] == "hold").unwrap();
+    let steps = file["steps"].as_array_mut().unwrap();
+    let hold = steps.iter().find(|it| it["do"] == "hold").unwrap().clone();
     assert_eq!(
         (&hold["file"], &hold["temporary"]),
         (&json!("accepted_value.*.tmp"), &json!(true))
     );
-    // The seed determines the names.
+    // A completion shows as well as a crash whether the call was held. The seed determines the names.
+    steps.truncate(steps.iter().position(|it| it["do"] == "crash").unwrap());
+    steps.push(json!({"do": "complete", "node": hold["node"]}));
+    let test = paxos(&place, "file-puts") + " --network proxy --no-shrink";
     for seed in 1..=4 {
         file["seed"] = json!(seed);
-        let steps = place.write("proof.json", &file.to_string());
-        let test = paxos(&place, "file-puts");
-        place.expect(
-            1,
-            &format!("{test} --network proxy --no-shrink --schedule {steps}"),
-        );
+        let path = place.write("proof.json", &file.to_string());
+        let text = place.expect_words(0, &format!("{test} --schedule {path}"));
+        assert!(text.contains("Every step happened"), "{text}");
     }
 }
 
