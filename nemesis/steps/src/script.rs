@@ -266,6 +266,13 @@ impl Script {
         self.starts_cold
     }
 
+    /// Whether the file records a result that none of its steps has proposed or written.
+    pub fn returns_foreign_value(&self) -> bool {
+        let own = self.values();
+        let mut results = self.steps.iter().flat_map(|step| &step.returns);
+        results.any(|(_, value)| !value.is_null() && !value.as_i64().is_some_and(|it| own.contains(&it)))
+    }
+
     /// Checks the steps that need something in the descriptor. `problem` says why the system cannot meet a demand.
     pub fn check_demands(&self, problem: impl Fn(Demand<'_>) -> Option<String>) -> Result<(), ScriptError> {
         for step in &self.steps {

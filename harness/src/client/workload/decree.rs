@@ -145,7 +145,7 @@ impl DecreeResults {
         }
     }
 
-    /// For a further cluster. The first cluster has compared its first two rounds already.
+    /// For a further cluster or a replay, if another cluster or run has compared its first two rounds already.
     pub fn skip_first_rounds(&self) {
         lock(&self.rounds).ended = 2;
     }

@@ -47,6 +47,15 @@ impl SteppedRounds<'_> {
     /// Returns the round with a finding. Without a finding, stores the round that has followed the file furthest.
     pub(super) fn replay(&self, stepper: &mut ClusterStepper<'_>, script: &Script) -> Stepped<Option<Found>> {
         self.progress.phase("steps", None);
+        // The recording run has already told such a value from old state, which a repetition of the same steps cannot do.
+        if let Some(decrees) = self
+            .spec
+            .decrees
+            .as_ref()
+            .filter(|_| script.returns_foreign_value())
+        {
+            decrees.skip_first_rounds();
+        }
         let mut ways = self.ways(script);
         let mut rounds = 0;
         let mut play = |ways: &mut VecDeque<Way>| {

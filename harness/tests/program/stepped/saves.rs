@@ -225,6 +225,8 @@ fn a_step_file_holds_a_temporary_file_with_any_random_name() {
         (&hold["file"], &hold["temporary"]),
         (&json!("accepted_value.*.tmp"), &json!(true))
     );
+    let saved = format!("--network proxy --no-shrink {}", saved_steps(&place));
+    place.expect(1, &format!("{} {saved}", paxos(&place, "file-puts")));
     // A completion shows as well as a crash whether the call was held. The seed determines the names.
     steps.truncate(steps.iter().position(|it| it["do"] == "crash").unwrap());
     steps.push(json!({"do": "complete", "node": hold["node"]}));
