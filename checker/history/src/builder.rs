@@ -4,6 +4,7 @@ mod append;
 mod chores;
 mod extra_answers;
 mod final_reads;
+mod log;
 mod nemesis;
 mod other_fields;
 mod processes;
@@ -11,8 +12,9 @@ mod subscriptions;
 mod time_order;
 mod times;
 
+pub use log::Log;
+
 use crate::error::{Problem, ReadError, printable};
-use crate::events::rows::log::Log;
 use crate::fields::mapping::{Mapping, map_option};
 use crate::fields::unused::UnusedFields;
 use crate::time::Clock;

@@ -11,6 +11,7 @@ pub mod outcomes;
 pub mod row;
 pub mod unused;
 pub mod vocabulary;
+pub mod words;
 
 use crate::error::printable;
 use crate::time::Unit;

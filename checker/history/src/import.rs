@@ -153,7 +153,7 @@ impl Import {
             candidates,
             import: self.clone(),
         };
-        let decree = decree::Stated::new(&history, self);
+        let decree = decree::Stated::new(&history, &self.mapping, self.reads_may_lag);
         let mut remarks = std::mem::take(&mut history.remarks);
         if history.header.is_none() {
             if parsed.is_edn && self.has_own_model {

@@ -48,6 +48,8 @@ pub(crate) struct Definition {
     pub for_promises: fn(&mut Promises) -> Option<AnyModel>,
     /// The history in the form that the exported counterexamples of a sequential object need.
     pub for_export: fn(&History) -> Cow<'_, History>,
+    /// The numbers of the reads that have to show all updates, if only such reads count.
+    pub final_reads: fn(&History) -> Vec<u32>,
     /// The first error of a model that can fail. The error replaces every result of `checker`.
     pub failure: Option<&'static OnceLock<String>>,
     pub checker: &'static dyn Checker,
@@ -78,6 +80,7 @@ impl Definition {
             for_history: |_| None,
             for_promises: |_| None,
             for_export: |history| Cow::Borrowed(history),
+            final_reads: |_| Vec::new(),
             failure: None,
             checker,
         }

@@ -2,7 +2,6 @@
 //!
 //! Read next: [`history::replicas::Outages`] for what a fault can explain.
 
-use crate::models::eventual::final_reads;
 use crate::{AnyModel, Capability, Diagnoses, Family, Settings, Violation};
 use history::replicas::Outages;
 use history::timeline::CATCH_UP_NS;
@@ -44,11 +43,7 @@ pub(super) fn diagnose(
         })
     };
     // The final reads that still count have all updates.
-    let complete_reads = if model.has(Capability::Eventual) {
-        final_reads(history)
-    } else {
-        Vec::new()
-    };
+    let complete_reads = (model.0.final_reads)(history);
     let complete_keys = FxHashSet::from_iter(
         complete_reads
             .iter()

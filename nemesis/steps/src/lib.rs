@@ -11,6 +11,7 @@
 mod baseline;
 mod content;
 mod explanation;
+mod file_names;
 mod fill;
 mod finished;
 mod group;

@@ -1,7 +1,5 @@
 //! The record of the calls with which the nodes have changed or synced files in a round. `search::saves` learns from it.
 
-pub(crate) mod names;
-
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};

@@ -16,6 +16,7 @@ pub mod times;
 
 use super::skipped::Skipped;
 use super::{Decoder, notes};
+use crate::builder::Log;
 use crate::builder::{Builder, Parsed};
 use crate::error::{Problem, ReadError};
 use crate::fields::columns::Columns;
@@ -25,7 +26,6 @@ use crate::syntax::json::Members;
 use crate::{Mapping, TornTail};
 use events::Events;
 use layout::Layout;
-use log::Log;
 use records::Records;
 use times::Notation;
 

@@ -10,21 +10,20 @@
 mod ballots;
 pub mod lag;
 pub mod proposals;
-pub mod words;
 mod wrapped;
 
 use crate::error::printable;
 use crate::fields::decree;
 use crate::fields::mapping::{Mapping, map_option};
+use crate::fields::words::{self, Word};
 use crate::functions::PROPOSE;
 use crate::syntax::json;
 use crate::text::{listed, visible};
-use crate::{History, Import, Operation, Outcome, ReadError, Value, functions};
+use crate::{History, Operation, Outcome, ReadError, Value, functions};
 use indexmap::IndexMap;
 use proposals::Meaning;
 use rustc_hash::FxHashSet;
 use serde_json::Value as Json;
-use words::Word;
 
 /// Maximum number of results that a message names.
 const NAMED_MAX: usize = 6;
@@ -42,10 +41,9 @@ pub struct Stated {
 
 impl Stated {
     /// `history` still has the names of the file.
-    pub fn new(history: &History, import: &Import) -> Stated {
-        let mapping = &import.mapping;
+    pub fn new(history: &History, mapping: &Mapping, reads_may_lag: bool) -> Stated {
         Stated {
-            reads_may_lag: import.reads_may_lag,
+            reads_may_lag,
             is_log: mapping.is_for_log,
             has_proposal_meaning: mapping.meaning(PROPOSE, "result").is_some(),
             has_literal_reads: mapping.meaning("read", "result") == Some(Meaning::Decision.name()),

@@ -5,12 +5,12 @@
 //! refuses the file if a verdict differs.
 
 use super::decree::proposals;
-use super::decree::words::Word;
 use crate::fields::decree::{self, Purpose};
 use crate::fields::mapping::{ANY_CONTENT, Mapping, map_option};
 use crate::fields::outcomes::{self, is_failure_word, is_unknown_word, likely_type};
 use crate::fields::unused::{FieldStatistics, Occurrences, UnusedFields};
 use crate::fields::vocabulary::{self, Role, is_synonym};
+use crate::fields::words::Word;
 use crate::functions::PROPOSE;
 use crate::syntax::json;
 use crate::text::{listed, visible};

@@ -20,6 +20,7 @@ pub(crate) static EVENTUAL_SET: Definition = Definition {
     loss: &Family::LOST_ELEMENT,
     kinds: &[kinds::ALL, set::definition::kinds::ALL],
     inference: Inference::ByFunction(&["broadcast"]),
+    final_reads: super::final_reads,
     ..Definition::new(&Eventual::Set)
 };
 
@@ -32,6 +33,7 @@ pub(crate) static EVENTUAL_COUNTER: Definition = Definition {
     functions: Some(&["add", "inc", "dec", "read"]),
     updates: updates! { "add": CHECKED; "inc": CHECKED; "dec": CHECKED },
     kinds: &[kinds::ALL],
+    final_reads: super::final_reads,
     ..Definition::new(&Eventual::Counter)
 };
 

@@ -4,7 +4,7 @@ use super::decrees::{INVALID, REFUSED, VALID, check};
 use crate::place::{HARNESS, Place};
 
 /// Nodes 1 and 2 propose `a` and `b`, and node 1 decides `a`. `X` is the decision of node 2.
-const LOGS: [&str; 10] = [
+const LOGS: [&str; 12] = [
     "time,node,event,value; 10:00:05,n1,propose,a; 10:00:06,n2,propose,b; 10:00:01,n1,decide,a; 10:00:02,n2,decide,X",
     "what,v; LEARNED,X; PROPOSED,a; PROPOSED,b; ACCEPTED,b; LEARNED,a",
     "t,who,type,ballot,val; 3ms,1,proposal,1,a; 1.2s,2,proposal,2,b; 4ms,1,consensus reached,2,a; 5ms,2,consensus reached,2,X",
@@ -15,6 +15,8 @@ const LOGS: [&str; 10] = [
     r#"[{"msg":"proposing value","data":{"value":"a"}},; {"msg":"proposing value","data":{"value":"b"}},; {"msg":"decided","data":{"value":"a","n":1}},; {"msg":"decided","data":{"value":"X","n":2}}]"#,
     r#"{"nodes":2,; "proposals":[{"node":1,"value":"a"},{"node":2,"value":"b"}],; "decisions":[{"node":1,"value":"a"},; {"node":2,"value":"X"}]}"#,
     "slot,event,value; ,request,a; ,request,b; 1,decide,a; 1,decide,X",
+    "node,proposed,decided; 1,a,-; 2,b,-; 1,-,a; 2,-,X",
+    "node,event,value,error; 1,propose,a,-; 2,propose,b,-; 1,decide,a,-; 2,decide,X,-",
 ];
 
 #[test]

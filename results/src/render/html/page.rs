@@ -254,10 +254,10 @@ impl Page<'_> {
             Ground::MissingEvidence => Vec::from_iter(results.reason.detail.last()),
             // The counterexample has the violated rule.
             Ground::Finding(_) | Ground::Evidence | Ground::Error => {
+                let shown = results.steps_violation.iter().chain(results.violations.first());
+                let rules = Vec::from_iter(shown.filter_map(|row| row.expectation()));
                 let details = results.reason.detail.iter();
-                details
-                    .filter(|it| self.violations.is_empty() || checker::expected_rule(it).is_none())
-                    .collect()
+                details.filter(|it| !rules.contains(it)).collect()
             }
         };
         let details = details.into_iter().map(|sentence| visible(sentence, 600));

@@ -7,8 +7,8 @@ use crate::fields::decree::{self, Kind};
 use crate::fields::outcomes::{is_failure_word, is_success_word};
 use crate::fields::row::{Field, Row};
 use crate::fields::vocabulary::Role;
+use crate::fields::words::Word;
 use crate::functions::{self, PROPOSE};
-use crate::meaning::decree::words::Word;
 use crate::{EventType, Mapping};
 
 /// Whether a field has no role, and its name suggests this role.

@@ -11,7 +11,7 @@ mod reports;
 
 use super::advice;
 use super::layout::EXPORT_COLUMN;
-use crate::builder::{Builder, Parsed};
+use crate::builder::{Builder, Log, Parsed};
 use crate::error::{Problem, ReadError, printable};
 use crate::events::Decoder;
 use crate::fields::Fields;
@@ -36,17 +36,6 @@ const NAMED_MAX: usize = 8;
 pub const ADVICE: &str = "If the file is a log of proposals and decisions, write it as a table or as JSON with the fields \
                           `event` (propose or decide) and `value`, or name such fields with --map FIELD=f and --map \
                           FIELD=value";
-
-/// The rows of a file that may be a log.
-#[derive(Default)]
-pub struct Log {
-    /// Each row with its line.
-    rows: Vec<(Row<'static>, usize)>,
-    /// Whether a row is an invocation or the record of a whole operation.
-    has_calls: bool,
-    /// The error for a line that is no row.
-    pub first_other_line: Option<ReadError>,
-}
 
 /// The result of reading a file as a log.
 pub enum Translation {
@@ -278,7 +267,7 @@ fn remarks(reports: &[Report], lacks_proposals: bool) -> Vec<String> {
             format!(": {}", listed(&names, "and"))
         };
         remarks.push(format!(
-            "The check skipped {} without a proposed or decided value{names}.",
+            "The check skipped {} without a proposed or decided value, or with an error{names}.",
             counted(skipped, "line")
         ));
     }

@@ -1,6 +1,6 @@
 //! Applies `--map propose.result=MEANING`. In the model of a decree, every proposal returns the decision.
 
-use super::words::Word;
+use crate::fields::words::Word;
 use crate::functions::PROPOSE;
 use crate::text::visible;
 use crate::{History, NEVER, Operation, Outcome, ReadError, Value};

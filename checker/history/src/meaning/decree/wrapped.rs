@@ -3,11 +3,11 @@
 //! Only a function that never returns a bare proposed value can have such results. A damaged value among good ones
 //! therefore stays a violation.
 
-use super::words::Word;
 use super::{Stated, proposals};
 use crate::error::printable;
 use crate::fields::decree::{self, Purpose};
 use crate::fields::vocabulary::{self, Role};
+use crate::fields::words::Word;
 use crate::functions::PROPOSE;
 use crate::syntax::{csv, json};
 use crate::text::visible;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::risk::{Risk, risks};
 use super::temporary::TemporaryNames;
-use crate::saves::names::pattern;
+use crate::file_names::pattern;
 use crate::saves::{Save, Saver, Saves, SeenCall};
 use crate::search::merge::Merge;
 use crate::trace::{FileAction, SavePlace};

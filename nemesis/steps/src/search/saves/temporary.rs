@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::saves::names::{matches_glob, pattern};
+use crate::file_names::{matches_glob, pattern};
 use crate::search::merge::Merge;
 
 const TARGETS_MAX: usize = 50;

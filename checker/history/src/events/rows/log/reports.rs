@@ -7,8 +7,8 @@ use crate::fields::decree::{self, Kind};
 use crate::fields::outcomes::{self, is_success_code, likely_type};
 use crate::fields::row::{Field, Row};
 use crate::fields::vocabulary::{self, Certainty, Role};
+use crate::fields::words::Word;
 use crate::functions::PROPOSE;
-use crate::meaning::decree::words::Word;
 use crate::syntax::json;
 use crate::{EventType, Mapping};
 
@@ -127,6 +127,14 @@ fn take(row: &mut Row<'_>, role: Role, fits: impl Fn(&Field<'_>) -> bool) -> Opt
 impl Report {
     pub fn new(mut row: Row<'static>, line: usize, kind_path: Option<&str>, columns: &Columns<'_>) -> Report {
         let mapping = columns.mapping;
+        // Tables that are written for people have a dash in each empty cell.
+        for field in row
+            .fields
+            .iter_mut()
+            .filter(|it| ["\"-\"", "\"--\"", "\"–\"", "\"—\""].contains(&&*it.json))
+        {
+            field.json = "null".into();
+        }
         let field = row
             .fields
             .iter_mut()
