@@ -50,7 +50,7 @@ impl SteppedRounds<'_> {
         stepper.play(setup, |it| steps::examine(trace, it)).0
     }
 
-    /// No rule explains a stall.
+    /// No rule explains a stall. Nodes that are left running have to keep the data of their finding.
     fn observe_baseline(
         &self,
         stepper: &mut ClusterStepper<'_>,
@@ -58,7 +58,10 @@ impl SteppedRounds<'_> {
         times: ShrinkTimes,
     ) -> Option<Baseline> {
         let trace = found.trace();
-        if trace.finding() == Some(Finding::Stall) || trace.messages.is_empty() {
+        if trace.finding() == Some(Finding::Stall)
+            || trace.messages.is_empty()
+            || self.plan.config.leave_db_running
+        {
             return None;
         }
         let mut setup = found.setup_until(times.explanation(stepper.now()));
