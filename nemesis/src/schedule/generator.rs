@@ -106,7 +106,7 @@ fn with_primary(package: &Package, request: &Request<'_>) -> Package {
     package
 }
 
-// Ids of further random streams. Each fault kind has a stream id in `KINDS`; `phases` uses 3, 20 to 31 and 42,
+// Ids of further random streams. Each fault kind has a stream id in `KINDS`; `phases` uses 3 and 20 to 31,
 // `rotation` 12, `lease` 17, `failovers` 18 and 19, `late` 40, `outage` 41, and the executor's crash points 50.
 const ISOLATED_PARTITIONS: u64 = 4;
 const ISOLATED_KILLS: u64 = 5;
@@ -203,7 +203,7 @@ fn isolated_partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFa
         shapes[0]
     };
     let mut rng = stream(request.seed, ISOLATED_PARTITIONS);
-    phases::isolated_in_turn(request, PhaseKind::IsolatedPartition, || {
+    phases::isolated(request, PhaseKind::IsolatedPartition, || {
         shape.draw(request.nodes, &mut rng)
     })
 }
@@ -274,7 +274,7 @@ fn isolated_kills(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFa
     let target = targets.min_by_key(|target| request.loses_quorum(target));
     let target = target.unwrap_or(Target::One);
     let mut rng = stream(request.seed, ISOLATED_KILLS);
-    phases::isolated_in_turn(request, PhaseKind::IsolatedKill, || {
+    phases::isolated(request, PhaseKind::IsolatedKill, || {
         request.kill(target.draw(request.nodes, &mut rng), None)
     })
 }

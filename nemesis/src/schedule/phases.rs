@@ -14,11 +14,9 @@ use crate::random::{scaled, stream};
 use history::Fault;
 use history::fault::KINDS;
 use rand::RngExt;
-use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
 
 const STREAM_PHASES: u64 = 3;
-const STREAM_TURNS: u64 = 42;
 /// The random stream for window lengths. The following streams, one per fault kind, decide in which windows
 /// the kind is disabled.
 const STREAM_WINDOWS: u64 = 20;
@@ -229,8 +227,6 @@ impl PhaseKind {
 pub const SHORTEST_MS: u64 = 50;
 /// The length of a phase with an isolated fault.
 const ISOLATED_MS: u64 = 2_700;
-/// A form that can hit a node almost certainly does so within this many draws for each node.
-const DRAWS_PER_NODE: usize = 12;
 const ROTATION_MS: u64 = 1_800;
 /// The length of the first two mixed phases. They are shorter, so that short runs have all phases.
 const FIRST_MIXED_MS: (u64, u64) = (800, 2_500);
@@ -327,38 +323,4 @@ pub fn isolated(
         planned.push(PlannedFault::new(start_ms, end_ms, draw()));
     }
     planned
-}
-
-/// Like [`isolated`], but the isolated kills and partitions of a run hit the nodes in turn, as far as their forms allow.
-/// Otherwise a run could easily miss the one node that a system cannot do without.
-pub fn isolated_in_turn(
-    request: &Request<'_>,
-    kind: PhaseKind,
-    mut draw: impl FnMut() -> Fault,
-) -> Vec<PlannedFault> {
-    let mut nodes = request.nodes.to_vec();
-    nodes.shuffle(&mut stream(request.seed, STREAM_TURNS));
-    let mut phases = phases(request);
-    phases.retain(|it| matches!(it.kind, PhaseKind::IsolatedKill | PhaseKind::IsolatedPartition));
-    let mut turns = phases
-        .iter()
-        .zip(nodes.iter().cycle())
-        .filter(|(it, _)| it.kind == kind);
-    isolated(request, kind, || {
-        let (_, node) = turns.next().expect("each phase has a turn");
-        let hit = (0..DRAWS_PER_NODE * nodes.len())
-            .map(|_| draw())
-            .find(|fault| isolates(fault, node));
-        hit.unwrap_or_else(&mut draw)
-    })
-}
-
-fn isolates(fault: &Fault, node: &String) -> bool {
-    match fault {
-        Fault::Partition { sides, .. } => sides
-            .iter()
-            .min_by_key(|it| it.len())
-            .is_some_and(|it| it.contains(node)),
-        _ => fault.stopped().contains(node),
-    }
 }

@@ -218,20 +218,3 @@ fn a_steady_fault_lasts_the_whole_interval() {
     assert_eq!(shapes("partition:steady", Some(4)), ["one", "primary"]);
     assert_eq!(shapes("partition:halves+steady", Some(4)), ["halves"]);
 }
-
-#[test]
-fn a_minute_has_a_long_fault_of_each_of_three_nodes() {
-    for nemesis in ["kill", "partition", "partition,kill,pause"] {
-        for seed in 0..100 {
-            let interval = Interval::Mean(Duration::from_millis(500));
-            let mut faults = with_interval(nemesis, 3, interval, None, 60, seed);
-            faults.retain(|it| it.end_ms - it.start_ms == 2_600);
-            let alone = |planned: &PlannedFault| match &planned.fault {
-                Fault::Partition { sides, .. } => sides.iter().find(|it| it.len() == 1).cloned(),
-                fault => Some(fault.stopped().to_vec()),
-            };
-            let hit = std::collections::BTreeSet::from_iter(faults.iter().filter_map(alone).flatten());
-            assert_eq!(hit.len(), 3, "{nemesis}, seed {seed}");
-        }
-    }
-}
