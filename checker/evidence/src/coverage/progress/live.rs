@@ -123,7 +123,7 @@ impl LiveProgress {
         spans
     }
 
-    /// See [`needs_failover`].
+    /// Whether a fault may stay in place during a wait: it stops nodes, or cuts them off completely.
     pub fn may_keep(&self, fault: &Fault) -> bool {
         needs_failover(fault, &self.history.nodes)
     }
