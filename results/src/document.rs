@@ -214,8 +214,8 @@ pub struct Results {
     /// messages and nodes are referred to by their index, which starts at 0. Absent for other runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<steps::Trace>,
-    /// The first violation as it happens in `steps`, with their virtual times and short keys. Its event numbers are not
-    /// those of `history.jsonl`. Absent unless the calls of the steps are a violation.
+    /// The first violation as it happens in `steps`, with their virtual times and short keys. Its event numbers do not
+    /// refer to `history.jsonl`. Absent unless the calls of the steps are a violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps_violation: Option<ViolationRow>,
     /// The history and the check behind `steps_violation`, without redaction.

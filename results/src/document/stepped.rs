@@ -189,7 +189,7 @@ impl Results {
     }
 }
 
-/// Moves the violation of the run's steps before those of other rounds, so that the headline has steps.
+/// Moves the violation of the run's steps before the violations of other rounds, so that the headline has steps.
 pub fn put_stepped_violation_first(directory: &Path, history: &History, analysis: &mut AnyAnalysis) {
     if analysis.violations.len() > 1
         && let Ok(Some(trace)) = read_trace(directory, TRACE_FILE)

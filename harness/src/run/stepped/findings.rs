@@ -113,7 +113,7 @@ impl Findings {
         let signature = kept.found.signature();
         match signature.group_among(self.signatures()) {
             Some(position) => self.groups[position].add(kept),
-            // The search has a report of its own for too many stalls.
+            // The search reports an excess of stalls separately.
             None => self.ungrouped += usize::from(signature.finding() != Finding::Stall),
         }
     }

@@ -99,7 +99,7 @@ impl<'a> ViolationView<'a> {
         }
     }
 
-    /// The same violation with the counterexample of the steps, if the run has them. The logs stay those of the history.
+    /// The same violation with the counterexample of the steps, if the run has them. The logs still belong to the history.
     pub fn in_steps(self, data: &Run<'_>, results: &'a Results) -> ViolationView<'a> {
         let (Some(round), Some(row)) = (&results.round, &results.steps_violation) else {
             return self;

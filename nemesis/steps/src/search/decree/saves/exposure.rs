@@ -1,7 +1,7 @@
 //! The scripts that turn a crash during a save into a disagreement.
 //!
 //! Such a crash is harmless unless the acceptor has something to forget, and the next proposer hears of that from no other node.
-//! The first decision reaches all later majorities, so a round has only one chance. The parts are those of the `plans`.
+//! The first decision reaches all later majorities, so a round has only one chance. The nodes have the same parts as in the `plans`.
 
 use super::is_of_caller;
 use crate::search::Played;
