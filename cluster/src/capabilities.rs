@@ -22,8 +22,8 @@ pub enum Need {
     Disk,
     /// A node has an adjustable clock.
     Clock,
-    /// The clocks of all nodes can be stopped ([`crate::Cluster::stop_clocks`]).
-    StoppedClocks,
+    /// All nodes can run on virtual time ([`crate::Cluster::begin_virtual_time`]).
+    VirtualTime,
     /// A node can leave the cluster and join it again without data.
     Membership,
     /// A node can change its version.

@@ -9,15 +9,15 @@
 //!
 //! Read next: `clock_setting` for the arithmetic, `vdso` for the way into the node's programs, `faketime` for the
 //! fallback, `mechanism` for the choice between them, `strobe` for a clock that jumps back and forth,
-//! `stopped` for the stopped clocks of a cluster.
+//! `virtual_time` for the virtual clocks of a cluster.
 
 mod driver;
 mod faketime;
 mod mechanism;
 mod probe;
-pub(crate) mod stopped;
 mod strobe;
 mod vdso;
+pub(crate) mod virtual_time;
 
 pub use crate::clock_setting::ClockScope;
 pub(crate) use mechanism::Mechanism;

@@ -37,10 +37,10 @@ mod rejections;
 mod reset;
 mod start;
 mod stop;
-mod stopped;
 mod translations;
 mod values;
 mod versions;
+mod virtual_time;
 
 pub use errors::{ReadinessError, StartError};
 pub use hindrance::Hindrance;
@@ -52,7 +52,7 @@ pub use outcome::{
     EndedBy, Killed, Paused, PowerLost, Resumed, SlowStart, Started, Terminated, UnexpectedExit,
 };
 pub use primary::{NotPrimary, PrimaryAnswer};
-pub use stopped::StoppedClocks;
+pub use virtual_time::VirtualClocks;
 
 use crate::access::{self, Access};
 use crate::error::{Context, Error, failure};

@@ -10,7 +10,7 @@
 //! - Partitions, lost and delayed packets: [`Network::install`], which takes a [`LinkRule`].
 //! - Full, slow and failing disks: [`NodeDisk::install`].
 //! - Clock skew: [`NodeClock::set`].
-//! - Stopped clocks, for running one step at a time: [`Cluster::stop_clocks`], [`Cluster::is_harness_idle`].
+//! - Virtual time, for running one step at a time: [`Cluster::begin_virtual_time`], [`Cluster::is_harness_idle`].
 //! - Membership changes: [`Cluster::remove_member`], [`Cluster::add_member`].
 //!
 //! Each node has a [`machine`]: the local machine, a container, or one of the remote [`hosts`]. A [`Site`]
@@ -59,8 +59,8 @@ pub use capabilities::{Capabilities, Need};
 pub use clock::{Clock, ClockReading, ClockScope};
 pub use cluster::{
     Cluster, ClusterSpec, EndedBy, Hindrance, Killed, NodeState, NotPrimary, Paused, PowerLost,
-    PrimaryAnswer, ReadinessError, Resumed, RunningProgram, SlowStart, StartError, Started, StoppedClocks,
-    Terminated, Tick, UnexpectedExit,
+    PrimaryAnswer, ReadinessError, Resumed, RunningProgram, SlowStart, StartError, Started, Terminated, Tick,
+    UnexpectedExit, VirtualClocks,
 };
 pub use error::{Error, Missing};
 pub use files::{digest, ensure_dir};

@@ -167,7 +167,7 @@ pub fn tracer() -> Capability {
     static TRACER: LazyLock<Capability> = LazyLock::new(|| Capability {
         name: "stepped rounds",
         required: false,
-        ok: crate::clock::stopped::prepare().map(|_| {
+        ok: crate::clock::virtual_time::prepare().map(|_| {
             let limit = if crate::tracer::can_copy_descriptors() {
                 ""
             } else {

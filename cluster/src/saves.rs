@@ -5,7 +5,7 @@
 //!
 //! Read next: `tracer::saves` for the stops.
 
-use crate::clock::stopped::NodeTime;
+use crate::clock::virtual_time::NodeTime;
 use crate::file_kinds::{is_lock_name, is_log_name, is_runtime_file};
 use crate::syscalls::sys;
 use crate::threads::lock;
@@ -81,7 +81,7 @@ pub enum Bypass {
 /// Decides whether to hold a call, given the earlier calls of the step.
 type Selector = Box<dyn Fn(&FileCall, &[FileCall]) -> bool + Send>;
 
-/// The saves of one node; see [`crate::StoppedClocks::watch_saves`].
+/// The saves of one node; see [`crate::VirtualClocks::watch_saves`].
 pub struct SaveWatcher {
     time: NodeTime,
     state: Arc<Mutex<State>>,

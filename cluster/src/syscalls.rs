@@ -9,7 +9,7 @@ pub type Classes = u8;
 
 /// The call runs without the tracer. It may use a file or a socket that a traced call has opened.
 pub const HARMLESS: Classes = 0;
-/// The call takes or returns a time, or a stopped clock has to follow it. `tracer::calls` has the arguments.
+/// The call takes or returns a time, or a virtual clock has to follow it. `tracer::calls` has the arguments.
 pub const TIME: Classes = 1;
 pub const RANDOMNESS: Classes = 2;
 /// The call may open or change a file, or reach another program without the network; see `tracer::file_calls`.

@@ -103,7 +103,7 @@ pub struct Tracer {
 }
 
 impl Tracer {
-    /// Starts the tracer for the clocks in `page`. It creates `socket`. Only a stopped clock has an `emulation`.
+    /// Starts the tracer for the clocks in `page`. It creates `socket`. Only a virtual clock has an `emulation`.
     pub fn start(
         node: &str,
         page: &File,

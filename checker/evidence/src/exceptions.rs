@@ -1,7 +1,7 @@
 //! The exceptions that nodes have printed and survived.
 //!
 //! An exception is no verdict, because programs also log exceptions on purpose. But it may have ended a thread that the node
-//! needs. Stepped rounds check that with a progress check, and [`stopped_node`] checks the timed part of a run.
+//! needs. Stepped rounds check that with a liveness check, and [`stopped_node`] checks the timed part of a run.
 
 use crate::notes::Comparison;
 pub use crate::notes::{Exception, ExceptionStep};

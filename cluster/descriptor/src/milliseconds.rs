@@ -15,7 +15,7 @@ pub struct Failover(pub Duration);
 
 impl<'de> Deserialize<'de> for Failover {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // Ten minutes. The limit catches typos that would effectively disable the progress check.
+        // Ten minutes. The limit catches typos that would effectively disable the liveness check.
         let limits = Limits {
             min: 1,
             max: 600_000,

@@ -1,11 +1,11 @@
 //! Changes the clocks of any program by redirecting its vDSO, the library through which programs in all
 //! languages read the time. This needs x86-64 or arm64, ptrace and seccomp, but no privileges.
 //!
-//! Read next: `tracer` for the process that changes the programs, `stopped` for a clock that stands still, `resumed` for
+//! Read next: `tracer` for the process that changes the programs, `virtual_time` for a clock that stands still, `resumed` for
 //! a clock that runs on from there.
 
 pub mod resumed;
-pub mod stopped;
+pub mod virtual_time;
 
 use super::ClockScope;
 use super::driver::{ClockDirectory, Driver};

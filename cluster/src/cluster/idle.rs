@@ -3,11 +3,11 @@
 //! This works with running clocks and without the sandbox too. While the clocks are stopped, all functions also
 //! end waits of up to 100 microseconds, expire overdue timers, and move the clock of a node that stays busy.
 //!
-//! Read next: `process::activity` for the threads, `clock::stopped` for the short waits.
+//! Read next: `process::activity` for the threads, `clock::virtual_time` for the short waits.
 
 use super::node::Node;
 use super::{Cluster, NodeState};
-use crate::clock::stopped::{NodeTime, Sleep};
+use crate::clock::virtual_time::{NodeTime, Sleep};
 use crate::process::{Extent, Roots};
 use crate::threads::lock;
 use nix::unistd::Pid;

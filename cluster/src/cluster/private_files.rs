@@ -1,6 +1,6 @@
 //! Gives the programs of a cluster a private view of the files, so that a reset reaches everything that they write.
 //!
-//! A node in an image gets a new container instead. All other programs are traced: by their stopped clock, or else by
+//! A node in an image gets a new container instead. All other programs are traced: by their virtual clock, or else by
 //! an observer. `file_reports` passes their calls to the view and to [`NodeFiles`].
 
 mod file_reports;
@@ -43,7 +43,7 @@ impl Cluster {
     /// [reset](Cluster::reset) discards. `inherited` is the layout of the run's first cluster, for a further cluster.
     /// `memory_bytes` is the memory that the cluster may use, in case the changes cannot go to the disk.
     ///
-    /// All nodes must be down. The view needs [`crate::Need::StoppedClocks`], and clock faults do not reach the nodes
+    /// All nodes must be down. The view needs [`crate::Need::VirtualTime`], and clock faults do not reach the nodes
     /// until [`Cluster::end_private_view`].
     ///
     /// # Errors

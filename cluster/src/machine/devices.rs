@@ -1,7 +1,7 @@
 //! The interfaces of a node's disk and clock, and their implementations on this machine.
 
 use super::MachineSpec;
-use crate::clock::stopped::NodeTime;
+use crate::clock::virtual_time::NodeTime;
 use crate::clock::{Clock, ClockReading, ClockScope, Mechanism, ResumedClock, is_exempt};
 use crate::error::Error;
 use crate::kernel::trace::Tracing;
@@ -158,7 +158,7 @@ pub struct Devices {
     pub clock: Option<Clock>,
     /// Replaces the clock while the clocks of the cluster are stopped.
     pub stopped: Mutex<Option<NodeTime>>,
-    /// Replaces the clock from the end of the stopped clocks until the next reset.
+    /// Replaces the clock from the end of the virtual clocks until the next reset.
     pub resumed: Mutex<Option<ResumedClock>>,
     /// In a private view, traces the programs that have neither of these two clocks.
     pub observer: Mutex<Option<Tracing>>,

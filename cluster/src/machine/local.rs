@@ -273,7 +273,7 @@ impl Capabilities for LocalCapabilities {
                 .clock
                 .get_or_init(|| obstacle(probe::clocks_for(&self.check_programs)))
                 .clone(),
-            Need::StoppedClocks => obstacle(Ok(probe::tracer())),
+            Need::VirtualTime => obstacle(Ok(probe::tracer())),
             _ => None,
         }
     }

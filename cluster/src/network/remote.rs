@@ -32,7 +32,7 @@ fn obstacle(need: Need) -> Option<&'static str> {
             Some("packets between hosts do not pass through the harness")
         }
         Need::Reset => Some("the harness cannot tell when the packets of an earlier round are gone"),
-        Need::StoppedClocks => Some("the clocks of remote hosts cannot be stopped"),
+        Need::VirtualTime => Some("the clocks of remote hosts cannot be stopped"),
         Need::LeaveRunning => Some("nodes on remote hosts always end with the run"),
         _ => None,
     }

@@ -216,7 +216,7 @@ pub fn calls(scope: ClockScope) -> Vec<Call> {
     calls
 }
 
-/// The calls that involve a stopped clock, ordered by their numbers.
+/// The calls that involve a virtual clock, ordered by their numbers.
 pub fn calls_when_stopped() -> Vec<Call> {
     use Format::{Absent, Itimerspec, Timespec, Timeval};
     let mut calls = calls(ClockScope::WallAndMonotonic);
@@ -367,7 +367,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn a_stopped_clock_handles_exactly_the_calls_of_its_classes() {
+    fn a_virtual_clock_handles_exactly_the_calls_of_its_classes() {
         let numbers = calls_when_stopped().into_iter().map(|call| call.number);
         let handled = BTreeSet::from_iter(
             numbers

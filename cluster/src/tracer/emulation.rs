@@ -1,4 +1,4 @@
-//! The work of the tracer for a stopped clock, besides reads of the clock: it passes each system call to the module
+//! The work of the tracer for a virtual clock, besides reads of the clock: it passes each system call to the module
 //! that serves it.
 //!
 //! A thread that asks for a time that no module can serve is never continued. So no program acts on the true time,

@@ -179,7 +179,7 @@ impl StopHandler<'_> {
         }
     }
 
-    /// Returns whether the kernel has refused a stopped clock access to a program, which may then have the true time.
+    /// Returns whether the kernel has refused a virtual clock access to a program, which may then have the true time.
     pub fn report_refusal(&mut self) -> bool {
         trace::take_refusal()
             && self
@@ -187,7 +187,7 @@ impl StopHandler<'_> {
                 .is_some()
     }
 
-    /// `None` unless the tracer has a stopped clock.
+    /// `None` unless the tracer has a virtual clock.
     pub fn emulate<T>(&mut self, act: impl FnOnce(&mut Emulation, &PageReader) -> T) -> Option<T> {
         self.clock.as_mut()?.emulate(act)
     }

@@ -9,13 +9,13 @@
 //! | 8 | the true time and the size of the wall clock's last jump back |
 //! | 24 | four words for each clock ID: the clock to read or -1, `since_ns`, `offset_ns`, `per_mille` - 1000 |
 //! | 512 | one byte for each clock ID: whether a program has read the clock |
-//! | 528 | the time that reads of a stopped clock through the vDSO have taken, and its limit |
+//! | 528 | the time that reads of a virtual clock through the vDSO have taken, and its limit |
 //! | 544 | the time that reads and naps have taken in the tracer |
-//! | 552 | the [`Deadlines`] and the [`TimeSource`], which the tracer of a stopped clock writes |
+//! | 552 | the [`Deadlines`] and the [`TimeSource`], which the tracer of a virtual clock writes |
 //! | 640 | the [`Start`] of the node |
 //! | 4096 | the [`Mark`]s for the times of files |
 //!
-//! A stopped clock has the rate 0. It shows `offset_ns`, the time at which it was stopped, plus its *elapsed time*:
+//! A virtual clock has the rate 0. It shows `offset_ns`, the time at which it was stopped, plus its *elapsed time*:
 //! `since_ns`, by which the harness has advanced it, and the time that its reads have taken.
 //!
 //! The writer reads the true time while the sequence number is odd, and a reader starts again if the number
@@ -74,7 +74,7 @@ const SEED: u64 = 640;
 const IS_FIRST_START: u64 = 672;
 const PAGE_BYTES: u64 = 4096;
 
-/// The time that a read of a stopped clock takes, as in the clock code. Runtimes time their own instructions in loops that
+/// The time that a read of a virtual clock takes, as in the clock code. Runtimes time their own instructions in loops that
 /// grow until some microseconds have passed between two reads: .NET needs more than 1, and then 4.
 const READ_NS: i128 = 5000;
 
@@ -109,34 +109,34 @@ pub struct PageWriter {
     settings: [Setting; CLOCKS],
 }
 
-/// The time that stopped clocks show.
+/// The time that virtual clocks show.
 #[derive(Debug, Clone, Copy)]
-pub struct StoppedTime {
+pub struct VirtualTime {
     /// The true time of each clock in [`SOURCE_CLOCKS`] when it was stopped.
     start_ns: [i128; SOURCE_CLOCKS.len()],
     /// The time by which the harness has advanced the clocks.
     pub advanced_ns: i128,
 }
 
-impl StoppedTime {
-    pub fn now() -> StoppedTime {
-        StoppedTime {
+impl VirtualTime {
+    pub fn now() -> VirtualTime {
+        VirtualTime {
             start_ns: SOURCE_CLOCKS.map(true_ns),
             advanced_ns: 0,
         }
     }
 
     /// Clocks that show this wall time and this time since the boot.
-    pub fn at(wall_ns: i128, uptime_ns: i128) -> StoppedTime {
+    pub fn at(wall_ns: i128, uptime_ns: i128) -> VirtualTime {
         let leap_ns = (true_ns(TAI) - true_ns(WALL) + NS / 2) / NS * NS;
-        StoppedTime {
+        VirtualTime {
             start_ns: [wall_ns, wall_ns + leap_ns, uptime_ns, uptime_ns, uptime_ns],
             advanced_ns: 0,
         }
     }
 
-    pub fn shifted(self, by_ns: i128) -> StoppedTime {
-        StoppedTime {
+    pub fn shifted(self, by_ns: i128) -> VirtualTime {
+        VirtualTime {
             start_ns: self.start_ns.map(|ns| ns + by_ns),
             ..self
         }
@@ -148,7 +148,7 @@ impl StoppedTime {
     }
 }
 
-/// The deadlines of a node's waits and timers, in the elapsed time of its stopped clock.
+/// The deadlines of a node's waits and timers, in the elapsed time of its virtual clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Deadlines {
     pub earliest_ns: Option<i128>,
@@ -162,7 +162,7 @@ pub struct Deadlines {
     pub lock_ns: Option<i128>,
 }
 
-/// What the programs and the tracer of a stopped clock have written to the page.
+/// What the programs and the tracer of a virtual clock have written to the page.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Usage {
     /// The time that all reads have taken.
@@ -187,7 +187,7 @@ const MARK_BYTES: u64 = 16;
 /// The key of a generator of random bytes.
 pub type Seed = [u8; 32];
 
-/// One start of a node with a stopped clock.
+/// One start of a node with a virtual clock.
 #[derive(Debug, Clone, Copy)]
 pub struct Start {
     pub seed: Seed,
@@ -235,7 +235,7 @@ impl PageWriter {
     }
 
     /// Makes all clocks show this time.
-    pub fn stop_at(&mut self, time: &StoppedTime) {
+    pub fn stop_at(&mut self, time: &VirtualTime) {
         self.write(|page| {
             for (source, offset_ns) in SOURCE_CLOCKS.into_iter().zip(time.start_ns) {
                 page.settings[source] = Setting {
@@ -248,7 +248,7 @@ impl PageWriter {
     }
 
     /// Makes all clocks run at the true rate, beginning at the start of `time`.
-    pub fn run_from(&mut self, time: &StoppedTime) {
+    pub fn run_from(&mut self, time: &VirtualTime) {
         self.write(|page| {
             for (source, start_ns) in SOURCE_CLOCKS.into_iter().zip(time.start_ns) {
                 page.settings[source] = Setting::offset(start_ns - true_ns(source));
@@ -389,7 +389,7 @@ impl Snapshot {
         self.setting.per_mille == 0
     }
 
-    /// The elapsed time of a stopped clock.
+    /// The elapsed time of a virtual clock.
     pub fn elapsed_ns(&self) -> i128 {
         self.setting.since_ns
     }
@@ -442,25 +442,25 @@ impl PageReader {
         let _ = self.file.write_all_at(&[1], READ_FLAGS + clock as u64);
     }
 
-    /// Lets a read of a stopped clock take its time.
+    /// Lets a read of a virtual clock take its time.
     pub fn count_stopped_read(&self) {
         self.spend(READ_NS);
     }
 
-    /// Lets time pass on a stopped clock.
+    /// Lets time pass on a virtual clock.
     pub fn spend(&self, time_ns: i128) {
         let [spent_ns] = self.words.read(SPENT_IN_TRACER);
         self.words.write(SPENT_IN_TRACER, &[spent_ns + time_ns]);
     }
 
-    /// Reads a stopped clock for a program.
+    /// Reads a virtual clock for a program.
     pub fn read_stopped(&self, clock: usize) -> Option<i128> {
         let now_ns = self.snapshot(clock)?.shown_ns();
         self.count_stopped_read();
         Some(now_ns)
     }
 
-    /// The elapsed time of a stopped clock.
+    /// The elapsed time of a virtual clock.
     pub fn elapsed_ns(&self) -> Option<i128> {
         Some(self.snapshot(MONOTONIC)?.elapsed_ns())
     }

@@ -152,7 +152,7 @@ fn correct_file_times(
     let read = |address| read_time(thread, address, Format::Timespec);
     let changed_ns = read(changed)?;
     page.file_time_ns(changed_ns)?;
-    // A later time is not from the kernel. The program has set it, from a stopped clock.
+    // A later time is not from the kernel. The program has set it, from a virtual clock.
     let limits = [(changed, changed_ns), (modified, changed_ns)].into_iter();
     for (address, limit_ns) in limits.chain(others.iter().map(|address| (*address, page::true_ns(WALL)))) {
         let true_ns = read(address).filter(|ns| *ns <= limit_ns);
@@ -163,7 +163,7 @@ fn correct_file_times(
     Some(())
 }
 
-/// The processor's time stamp counter. It follows the stopped clock at its true frequency.
+/// The processor's time stamp counter. It follows the virtual clock at its true frequency.
 #[derive(Debug, Clone, Copy)]
 pub struct Counter {
     ticks_per_second: i128,

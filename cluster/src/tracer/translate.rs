@@ -62,7 +62,7 @@ pub fn serve(
 pub struct WaitTime {
     /// The value of the argument.
     pub given_ns: i128,
-    /// The length of the wait in true time, or in the elapsed time of a stopped clock. Zero or negative if the
+    /// The length of the wait in true time, or in the elapsed time of a virtual clock. Zero or negative if the
     /// deadline has passed.
     pub length_ns: i128,
     pub clock: Snapshot,
@@ -167,7 +167,7 @@ fn true_deadline(deadline_ns: i128, clock: &Snapshot) -> i128 {
     clock.true_ns + true_duration(left_ns, clock)
 }
 
-/// The true time in which a clock advances by `shown_ns`, rounded up. A stopped clock counts as a true clock.
+/// The true time in which a clock advances by `shown_ns`, rounded up. A virtual clock counts as a true clock.
 fn true_duration(shown_ns: i128, clock: &Snapshot) -> i128 {
     if clock.is_stopped() {
         return shown_ns;

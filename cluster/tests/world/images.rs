@@ -16,7 +16,7 @@ tests![
     changes_to_an_image_are_private_and_survive_a_restart,
     symlinks_cannot_escape_an_image,
     a_node_in_an_image_keeps_its_wrong_clock_after_a_power_failure: [FUSE],
-    a_node_in_an_image_starts_with_a_stopped_clock,
+    a_node_in_an_image_starts_with_a_virtual_clock,
     a_reset_in_a_private_view_discards_the_changes_to_an_image,
     a_node_in_an_image_loses_unsynced_data: [FUSE],
 ];
@@ -185,10 +185,10 @@ fn a_node_in_an_image_keeps_its_wrong_clock_after_a_power_failure() {
     });
 }
 
-fn a_node_in_an_image_starts_with_a_stopped_clock() {
+fn a_node_in_an_image_starts_with_a_virtual_clock() {
     run(async |dir| {
         let cluster = cluster(dir, None, |_| {});
-        let _clocks = cluster.stop_clocks().unwrap();
+        let _clocks = cluster.begin_virtual_time().unwrap();
         for _ in 0..2 {
             cluster.start("n1").await.unwrap();
             let maps = sh(&cluster, dir, "n1", "cat /proc/self/maps").await;
@@ -207,7 +207,7 @@ fn a_reset_in_a_private_view_discards_the_changes_to_an_image() {
             fs::write(root.join("state"), "old ").unwrap();
         });
         cluster.begin_private_view(None, None).unwrap();
-        let _clocks = cluster.stop_clocks().unwrap();
+        let _clocks = cluster.begin_virtual_time().unwrap();
         for _ in 0..3 {
             cluster.start("n1").await.unwrap();
             let state = sh(&cluster, dir, "n1", "echo new >>/state; cat /state").await;

@@ -72,7 +72,7 @@ fn first_mistake(relays: u32, is_idle: impl Fn(&Cluster) -> bool) -> Option<u32>
         let shared = File::create(dir.join("shared")).unwrap();
         shared.set_len(4096).unwrap();
         let cluster = cluster(dir, 2, system(dir));
-        let _clocks = cluster.stop_clocks().unwrap();
+        let _clocks = cluster.begin_virtual_time().unwrap();
         cluster.start_all().await.unwrap();
         eventually("everything is idle", || cluster.is_harness_idle());
         let mut logs = ["n1", "n2"].map(|node| cluster.follow_log(node, LinePattern::new("done").unwrap()));

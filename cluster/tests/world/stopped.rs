@@ -1,4 +1,4 @@
-//! Stopped clocks and idle nodes, with a small program in each language.
+//! Virtual time and idle nodes, with a small program in each language.
 //!
 //! Each program reads a mode from a connection, and waits for five seconds in that way, or not at all for `now`.
 //! It responds with the length of the wait in microseconds, and the wall clock in milliseconds.
@@ -11,7 +11,7 @@ pub mod waits;
 
 use crate::processes::{cluster, run};
 use crate::suite::{eventually, tests};
-use cluster::{Cluster, StoppedClocks};
+use cluster::{Cluster, VirtualClocks};
 use descriptor::System;
 use nix::time::ClockId;
 use std::io::{Read, Write};
@@ -36,7 +36,7 @@ const MS: Duration = Duration::from_millis(1);
 const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/world/stopped");
 /// The modes that end without a request, as soon as their time has passed.
 const TIMERS: [&str; 3] = ["alarm", "itimer", "timerfd"];
-/// The time that a read of a stopped clock takes.
+/// The time that a read of a virtual clock takes.
 const READ: Duration = Duration::from_micros(5);
 const RUST: &[&str] = &["{harness}", "waits"];
 
@@ -69,7 +69,7 @@ fn c_program(dir: &Path) -> String {
     compile(dir, "cc -pthread waits.c -o $0")
 }
 
-async fn start(cluster: &Cluster, clocks: &StoppedClocks, node: usize) {
+async fn start(cluster: &Cluster, clocks: &VirtualClocks, node: usize) {
     let let_time_pass = async {
         loop {
             tokio::time::sleep(MS).await;
@@ -88,7 +88,7 @@ fn settle(cluster: &Cluster) {
     eventually("everything is idle", || cluster.is_harness_idle());
 }
 
-fn pass(cluster: &Cluster, clocks: &StoppedClocks, time: Duration) {
+fn pass(cluster: &Cluster, clocks: &VirtualClocks, time: Duration) {
     clocks.advance(time);
     clocks.fire_timers(0).unwrap();
     settle(cluster);
@@ -141,7 +141,7 @@ fn print_costs(cluster: &Cluster) {
 
 async fn check_waits(dir: &Path, command: &[&str], modes: &[&str]) {
     let cluster = cluster(dir, 1, system(command));
-    let clocks = cluster.stop_clocks().unwrap();
+    let clocks = cluster.begin_virtual_time().unwrap();
     start(&cluster, &clocks, 0).await;
     for mode in modes {
         let stream = request(&cluster, "n1", mode);
@@ -234,7 +234,7 @@ fn waits_in_node_end_only_on_request() {
 fn short_waits_spins_and_signals_neither_hang_nor_end_early() {
     run(async |dir| {
         let cluster = cluster(dir, 2, system(&[&c_program(dir)]));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         start(&cluster, &clocks, 0).await;
         start(&cluster, &clocks, 1).await;
         let waited = |stream: &TcpStream| response(stream).map(|(waited, _)| waited);
@@ -292,7 +292,7 @@ fn short_waits_spins_and_signals_neither_hang_nor_end_early() {
 fn a_receive_timeout_that_passes_in_true_time_is_never_missed() {
     run(async |dir| {
         let cluster = cluster(dir, 1, system(&[&c_program(dir)]));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         start(&cluster, &clocks, 0).await;
         // The kernel ends each wait after one tick, and the tracer repeats the call.
         let stream = request(&cluster, "n1", "ticks");

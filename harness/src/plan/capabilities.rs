@@ -22,7 +22,7 @@ struct Untraced {
 impl Capabilities for Untraced {
     fn obstacle(&self, need: Need) -> Option<String> {
         match need {
-            Need::StoppedClocks if self.has_failed => Some("the nodes start only without the tracer".to_owned()),
+            Need::VirtualTime if self.has_failed => Some("the nodes start only without the tracer".to_owned()),
             Need::Membership => Some(
                 "all nodes must know a new member by the same address, but each reaches it through another proxy".to_owned(),
             ),

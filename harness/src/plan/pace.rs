@@ -13,7 +13,7 @@ const INTERVALS_PER_FAILOVER: u32 = 8;
 
 impl Plan {
     /// The plan for the measured times, if they change it. `first_success` is the true time that a new cluster has needed
-    /// to serve. It limits the result, because stopped clocks exaggerate the timeouts of programs that count ticks.
+    /// to serve. It limits the result, because virtual clocks exaggerate the timeouts of programs that count ticks.
     pub fn at_pace(&self, measured: &LogReport, first_success: Option<Duration>) -> Option<Plan> {
         let mut plan = self.clone();
         let config = &mut plan.config;

@@ -152,7 +152,7 @@ impl Stepping {
 
     /// The reason why machines or a network cannot run these rounds.
     pub fn obstacle(&self, capabilities: &dyn Capabilities) -> Option<String> {
-        let mut needs = vec![Need::HeldMessages, Need::Reset, Need::StoppedClocks];
+        let mut needs = vec![Need::HeldMessages, Need::Reset, Need::VirtualTime];
         let needs_disks = matches!(&self.task, Task::Replay(script) if script.cuts_power());
         needs.extend(needs_disks.then_some(Need::Disk));
         needs.into_iter().find_map(|need| capabilities.obstacle(need))

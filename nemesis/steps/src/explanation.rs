@@ -53,7 +53,7 @@ fn first_link(round: &Conversation<'_>) -> Option<Link> {
         links.extend(proposals::check(round, &commitments));
         links.extend(decisions::check(round));
     }
-    // A stored trace has only a sample of the steps of a progress check.
+    // A stored trace has only a sample of the steps of a liveness check.
     links.retain(|link| link.step < round.trace.lead_up());
     links.into_iter().min_by_key(|link| link.step)
 }

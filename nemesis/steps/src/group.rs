@@ -130,7 +130,7 @@ impl Signature {
         }
     }
 
-    /// The progress check of the round has passed its first span.
+    /// The liveness check of the round has passed its first span.
     pub fn of_stall(trace: &Trace) -> Signature {
         Signature::Stall {
             symptoms: trace.symptom_hashes().map(hexadecimal).collect(),

@@ -6,7 +6,7 @@
 //! [`replay()`]. [`examine`] names the step that broke the protocol.
 //!
 //! Read next: `trace` for the record of a round, `stepper` for the interface to the nodes, then `search` and
-//! `progress`.
+//! `liveness`.
 
 mod baseline;
 mod content;
@@ -16,7 +16,7 @@ mod fill;
 mod finished;
 mod group;
 mod handshake;
-mod progress;
+mod liveness;
 mod recovery;
 mod reigns;
 mod replay;
@@ -50,8 +50,8 @@ pub use trace::{
     Step, Trace,
 };
 pub use trace::{
-    Attempt, Conditions, Disagreement, Exit, Finding, Lag, MemberStep, OperatorCall, OtherFinding,
-    PrintedLine, ProgressCheck, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
+    Attempt, Conditions, Disagreement, Exit, Finding, Lag, LivenessCheck, MemberStep, OperatorCall,
+    OtherFinding, PrintedLine, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
 };
 pub use trace::{Baseline, Election, Exchange, Explanation, Phase};
 pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};

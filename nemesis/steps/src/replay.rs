@@ -15,7 +15,7 @@ pub use difference::Difference;
 pub use fit::{MISFIT_NOTE, UNRELIABLE_NOTE};
 
 use crate::fill::fill;
-use crate::progress::{self, KnownSymptoms, Rigour, Service};
+use crate::liveness::{self, KnownSymptoms, Rigour, Service};
 use crate::script::{Handling, Instruction, Pattern, Script};
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Fate, Outcome, Request};
@@ -210,7 +210,7 @@ impl<'a> Replay<'a> {
                     ..self.rigour
                 };
                 if let Service::Undecided(reason) =
-                    progress::check(self.stepper, &nodes, limit_ms, None, rigour, &known)?
+                    liveness::check(self.stepper, &nodes, limit_ms, None, rigour, &known)?
                 {
                     self.note(Kind::Undecided(reason));
                 }

@@ -99,7 +99,7 @@ pub(crate) enum Instruction {
         request: String,
         member: Option<String>,
     },
-    /// A progress check, with its first span.
+    /// A liveness check, with its first span.
     Serve {
         nodes: Vec<String>,
         limit_ms: u64,
@@ -223,7 +223,7 @@ impl Script {
                     .collect(),
             });
         // As single steps, the check would lose its deliveries to shrinking, and then every program would stall.
-        let check = trace.progress_check.as_ref().map(|check| ScriptStep {
+        let check = trace.liveness_check.as_ref().map(|check| ScriptStep {
             number: check.first_step + 1,
             instruction: Instruction::Serve {
                 nodes: names(&check.nodes),
@@ -246,7 +246,7 @@ impl Script {
         }
     }
 
-    /// The number of steps. A progress check is one step.
+    /// The number of steps. A liveness check is one step.
     pub fn step_count(&self) -> usize {
         self.steps.len()
     }

@@ -295,7 +295,7 @@ impl Search {
     }
 
     /// Checks no more majorities.
-    pub fn end_progress_checks(&mut self) {
+    pub fn end_liveness_checks(&mut self) {
         self.options.quorums = None;
     }
 

@@ -18,7 +18,7 @@ pub use campaigns::victories;
 
 use serde::{Deserialize, Serialize};
 
-use crate::progress::has_same_symptoms;
+use crate::liveness::has_same_symptoms;
 use crate::replay::{replay, replay_changed};
 use crate::script::{Handling, Instruction, Script};
 use crate::stepper::{Stepper, Stopped};
@@ -129,7 +129,7 @@ pub fn shrink_and_report(trace: &Trace, clusters: &mut impl Clusters, report: im
     }
 }
 
-/// Replays a round as its step file would, with the whole progress check. `None` if the finding does not recur, or the
+/// Replays a round as its step file would, with the whole liveness check. `None` if the finding does not recur, or the
 /// stepper has stopped.
 pub fn repeat(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace> {
     replay(&Script::from_trace(trace), stepper).ok()?;

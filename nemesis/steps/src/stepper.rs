@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::saves::Saves;
 use crate::trace::{
-    Action, Attempt, Call, KEYS_PER_ROUND, Operation, ProgressCheck, Request, SavePlace, Trace,
+    Action, Attempt, Call, KEYS_PER_ROUND, LivenessCheck, Operation, Request, SavePlace, Trace,
 };
 
 /// A system that runs one step at a time.
@@ -38,7 +38,7 @@ pub trait Stepper {
     /// Moves all clocks without a step, as if all nodes had been paused.
     fn skip_time(&mut self, ms: u64) -> Result<(), Stopped>;
 
-    /// For the progress check and for fills, which consist of other steps. The messages and calls have to keep their indexes.
+    /// For the liveness check and for fills, which consist of other steps. The messages and calls have to keep their indexes.
     fn trace_mut(&mut self) -> &mut Trace;
 
     /// Performs an [`Action::Operate`]. Only needed if the options have an operator.
@@ -72,7 +72,7 @@ pub trait Stepper {
     }
 
     /// Whether a node has survived an exception since its last start, and may have lost a thread that it needs.
-    fn needs_progress_check(&self, _node: usize) -> bool {
+    fn needs_liveness_check(&self, _node: usize) -> bool {
         false
     }
 
@@ -86,11 +86,11 @@ pub trait Stepper {
         false
     }
 
-    /// Learns that the running progress check has passed only after a jump of the clocks.
+    /// Learns that the running liveness check has passed only after a jump of the clocks.
     fn note_service_after_jump(&mut self) {}
 
-    /// Learns that the running progress check ends early, because it suspects a stall like one that is already known.
-    fn note_known_stall(&mut self, _check: &ProgressCheck) {}
+    /// Learns that the running liveness check ends early, because it suspects a stall like one that is already known.
+    fn note_known_stall(&mut self, _check: &LivenessCheck) {}
 
     /// For each pattern of lines with a position and a value, and for each node: the highest number that the node has
     /// printed as a position since its last start.
@@ -144,7 +144,7 @@ pub struct Options {
     pub may_kill: bool,
     /// Whether a node may lose power.
     pub may_cut_power: bool,
-    /// The sets of nodes that have to make progress. `None` if the search does not check progress.
+    /// The sets of nodes that have to make progress. `None` if the search does not check liveness.
     pub quorums: Option<Quorums>,
     /// The requests that an operator may send.
     pub requests: Vec<RequestKind>,

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
 pub use disagreement::{Disagreement, PrintedLine};
 pub use explanation::{Baseline, Election, Exchange, Explanation, Phase};
-pub use finding::{Exit, Finding, Lag, OtherFinding, ProgressCheck, StallNote, Symptom, WholeTrace};
+pub use finding::{Exit, Finding, Lag, LivenessCheck, OtherFinding, StallNote, Symptom, WholeTrace};
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub(crate) use repetition::JITTER_MS;
@@ -107,9 +107,10 @@ pub struct Trace {
     /// The exit of a node in the last step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exit: Option<Exit>,
-    /// The progress check that is running, or that the finding needs.
+    /// The liveness check that is running, or that the finding needs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub progress_check: Option<ProgressCheck>,
+    #[serde(rename = "progress_check")]
+    pub liveness_check: Option<LivenessCheck>,
     /// The messages of a violation that arrive late or twice. Empty if the run had no experiments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub anomalies: Vec<Anomaly>,

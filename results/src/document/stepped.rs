@@ -93,7 +93,7 @@ impl Results {
         }
         let (trace, row) = self.stepped_crash()?;
         let step = trace.steps.len();
-        let event = if trace.progress_check.is_some() {
+        let event = if trace.liveness_check.is_some() {
             "crashed in a liveness check".to_owned()
         } else if trace.is_failed_restart() {
             format!("could not restart in step {step}")

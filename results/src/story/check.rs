@@ -119,7 +119,7 @@ pub fn check(trace: &Trace) -> Result<(), String> {
     if let Some(exit) = &trace.exit {
         Place("exit", 0).refers_to("node", [exit.node], 0..nodes)?;
     }
-    if let Some(check) = &trace.progress_check {
+    if let Some(check) = &trace.liveness_check {
         let place = Place("progress_check", 0);
         place.refers_to("node", check.nodes.iter().copied(), 0..nodes)?;
         place.refers_to("step", [check.first_step], 0..steps)?;

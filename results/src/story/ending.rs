@@ -11,11 +11,11 @@ impl Story<'_> {
         listed(&Vec::from_iter(nodes.map(|node| self.node(node))), "and")
     }
 
-    /// The sentence before the first step of a progress check.
+    /// The sentence before the first step of a liveness check.
     pub fn heading(&self, step: usize) -> Option<String> {
         let trace = self.trace;
         let check = trace
-            .progress_check
+            .liveness_check
             .as_ref()
             .filter(|check| check.first_step == step)?;
         let members = self.names((0..trace.nodes.len()).filter(|node| check.nodes.contains(node)));
@@ -35,7 +35,7 @@ impl Story<'_> {
 
     /// The member that fails a check of convergence.
     pub(super) fn lagging(&self) -> Option<(usize, &Lag)> {
-        let lag = self.trace.progress_check.as_ref()?.lag.as_ref()?;
+        let lag = self.trace.liveness_check.as_ref()?.lag.as_ref()?;
         Some((self.trace.nodes.iter().position(|name| *name == lag.node)?, lag))
     }
 
@@ -52,7 +52,7 @@ impl Story<'_> {
             return Vec::new();
         }
         if let Some(exit) = &trace.exit {
-            let when = if trace.progress_check.is_some() {
+            let when = if trace.liveness_check.is_some() {
                 " later"
             } else {
                 ""
@@ -69,7 +69,7 @@ impl Story<'_> {
                 format!("stays at position {own}, while others reach {others}"),
             )];
         }
-        let is_stall = trace.progress_check.as_ref().is_some_and(|check| check.is_stall);
+        let is_stall = trace.liveness_check.as_ref().is_some_and(|check| check.is_stall);
         let open = trace
             .calls
             .iter()

@@ -73,8 +73,8 @@ fn is_used(trace: &Trace, offset: u64) -> bool {
     });
     let number = (trace.key + offset).to_string();
     let Some(first) = calls.chain(fill).min() else {
-        // The sample of a progress check lacks some calls.
-        return offset > 0 && trace.progress_check.is_some();
+        // The sample of a liveness check lacks some calls.
+        return offset > 0 && trace.liveness_check.is_some();
     };
     let earlier = trace
         .messages

@@ -310,7 +310,7 @@ impl Story<'_> {
                 format!("{} exits", self.node(exit.node)),
             ));
         }
-        let check = trace.progress_check.as_ref().filter(|check| check.is_stall)?;
+        let check = trace.liveness_check.as_ref().filter(|check| check.is_stall)?;
         let failure = match (self.lagging(), &check.awaited_read) {
             (Some((node, _)), _) => format!("{} never catches up", self.node(node)),
             (None, Some(_)) => "no read succeeds".to_owned(),

@@ -1,8 +1,8 @@
-//! A clock that runs on from the time of the stopped clocks, for a node that keeps the data of a stepped round.
+//! A clock that runs on from the time of the virtual clocks, for a node that keeps the data of a stepped round.
 
-use super::stopped::{SCOPE, create_page, page_path};
+use super::virtual_time::{SCOPE, create_page, page_path};
 use crate::kernel::trace::Tracing;
-use crate::tracer::page::{self, MONOTONIC, PageWriter, StoppedTime};
+use crate::tracer::page::{self, MONOTONIC, PageWriter, VirtualTime};
 use crate::tracer::{self, Tracer, Translation};
 use crate::tracer::{Redirection, calls};
 use std::io;
@@ -13,13 +13,13 @@ use std::path::Path;
 #[derive(Debug)]
 pub struct ResumedClock {
     /// The time that the clock would have shown when the true monotonic clock was zero.
-    origin: StoppedTime,
+    origin: VirtualTime,
     /// Most runs reset the nodes instead, so the tracer starts on demand.
     running: Option<(Tracer, PageWriter)>,
 }
 
 impl ResumedClock {
-    pub fn new(now: StoppedTime) -> ResumedClock {
+    pub fn new(now: VirtualTime) -> ResumedClock {
         ResumedClock {
             origin: now.shifted(-page::true_ns(MONOTONIC)),
             running: None,

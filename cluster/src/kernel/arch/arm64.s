@@ -89,7 +89,7 @@ harness_clock_code:
 4:  ldr x5, [x3, 24]
     cmn x5, 1000
     b.ne 7f
-    // A stopped clock needs no true time. Each read takes 5 microseconds, or a nanosecond beyond the limit.
+    // A virtual clock needs no true time. Each read takes 5 microseconds, or a nanosecond beyond the limit.
     add x9, x2, 528
     ldp x10, x11, [x9, 8]
     mov x12, 5000

@@ -108,7 +108,7 @@ harness_clock_code:
     jmp 3b
 4:  cmp dword ptr [r12 + 24], -1000
     jne 7f
-    // A stopped clock needs no true time. Each read takes 5 microseconds, or a nanosecond beyond the limit.
+    // A virtual clock needs no true time. Each read takes 5 microseconds, or a nanosecond beyond the limit.
     lea rcx, [rbx + 528]
     mov esi, 5000
     mov rax, [rcx]

@@ -98,7 +98,7 @@ impl Capabilities for RemoteCapabilities {
             Need::Kill => &[AbilityKind::Kill],
             Need::Pause => &[AbilityKind::Pause],
             Need::Disk => &[AbilityKind::Disk],
-            Need::StoppedClocks => return Some("the clocks of remote hosts cannot be stopped".to_owned()),
+            Need::VirtualTime => return Some("the clocks of remote hosts cannot be stopped".to_owned()),
             Need::Clock => &[AbilityKind::Clock],
             _ => &[],
         };

@@ -3,13 +3,13 @@
 use super::{MS, compile, settle, system};
 use crate::processes::{cluster, run};
 use crate::suite::tests;
-use cluster::{Cluster, StoppedClocks};
+use cluster::{Cluster, VirtualClocks};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
 tests![
-    stopped_clocks_keep_the_rules_that_the_kernel_keeps,
+    virtual_clocks_keep_the_rules_that_the_kernel_keeps,
     each_start_has_its_own_time_and_random_bytes_which_a_seed_repeats,
     a_source_that_cannot_be_stopped_is_named_before_the_program_reads_it,
 ];
@@ -19,7 +19,7 @@ fn probe(dir: &Path) -> String {
 }
 
 /// Starts n1, and lets its timeouts pass at once. Returns the source of time that keeps it from getting ready.
-async fn run_probe(cluster: &Cluster, clocks: &StoppedClocks, watches_counter: bool) -> Option<&'static str> {
+async fn run_probe(cluster: &Cluster, clocks: &VirtualClocks, watches_counter: bool) -> Option<&'static str> {
     let let_time_pass = async {
         loop {
             tokio::time::sleep(MS).await;
@@ -44,7 +44,7 @@ async fn run_probe(cluster: &Cluster, clocks: &StoppedClocks, watches_counter: b
     source
 }
 
-fn stopped_clocks_keep_the_rules_that_the_kernel_keeps() {
+fn virtual_clocks_keep_the_rules_that_the_kernel_keeps() {
     run(async |dir| {
         let (probe, output) = (probe(dir), |name| format!("{}/{name}", dir.display()));
         let release = nix::sys::utsname::uname()
@@ -73,7 +73,7 @@ fn stopped_clocks_keep_the_rules_that_the_kernel_keeps() {
             1,
             system(&[&[&probe, &stopped, "rules", "400000"], ending].concat()),
         );
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         clocks.begin_round(1, None);
         assert_eq!(run_probe(&cluster, &clocks, false).await, None);
         let [on_kernel, stopped] =
@@ -90,7 +90,7 @@ fn each_start_has_its_own_time_and_random_bytes_which_a_seed_repeats() {
     run(async |dir| {
         let output = format!("{}/starts", dir.display());
         let cluster = cluster(dir, 3, system(&[&probe(dir), &output, "start"]));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         let mut rounds = Vec::new();
         for seed in [1, 2, 1] {
             std::fs::write(&output, "").unwrap();
@@ -124,7 +124,7 @@ fn a_source_that_cannot_be_stopped_is_named_before_the_program_reads_it() {
             "optional io_uring",
         ] {
             std::fs::write(&mode, source).unwrap();
-            let named = run_probe(&cluster, &cluster.stop_clocks().unwrap(), true).await;
+            let named = run_probe(&cluster, &cluster.begin_virtual_time().unwrap(), true).await;
             match named {
                 Some(named) => assert!(named.contains(source), "{source}: {named}"),
                 None => assert_eq!(source, "optional io_uring"),

@@ -1,4 +1,4 @@
-//! Stopped clocks across starts, kills and resets of nodes, and with simulated disks.
+//! Virtual time across starts, kills and resets of nodes, and with simulated disks.
 
 use super::{MS, RUST, WAIT, count, print_costs, request, response, settle, start, system, wall_ms};
 use crate::processes::{cluster, on_disks, run, spec};
@@ -24,7 +24,7 @@ fn each_node_has_its_timers_and_a_crash_removes_them() {
             directories: Default::default(),
         });
         let cluster = Cluster::new(spec).unwrap();
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         cluster.start_all().await.unwrap();
         for round in 0..count(3) {
             let streams = ["n1", "n2", "n3"].map(|node| request(&cluster, node, "tokio"));
@@ -54,8 +54,8 @@ fn clocks_keep_their_time_across_a_reset_and_run_again_afterwards() {
     run(async |dir| {
         let cluster = cluster(dir, 2, system(RUST));
         let mut exits = cluster.exits();
-        let clocks = cluster.stop_clocks().unwrap();
-        assert!(cluster.stop_clocks().is_err());
+        let clocks = cluster.begin_virtual_time().unwrap();
+        assert!(cluster.begin_virtual_time().is_err());
         cluster.start("n1").await.unwrap();
         let first_ms = wall_ms(&cluster, "n1");
         clocks.advance(Duration::from_secs(3600));
@@ -69,7 +69,7 @@ fn clocks_keep_their_time_across_a_reset_and_run_again_afterwards() {
         eventually("the nodes are down", || cluster.is_idle(0) && cluster.is_idle(1));
         assert!(exits.try_recv().is_err());
         cluster.start("n1").await.unwrap();
-        assert!(cluster.stop_clocks().is_err());
+        assert!(cluster.begin_virtual_time().is_err());
         let resumed_ms = wall_ms(&cluster, "n1");
         assert!(resumed_ms >= first_ms + 3_600_000);
         eventually("the clock runs", || wall_ms(&cluster, "n1") > resumed_ms + 100);
@@ -83,7 +83,7 @@ fn clocks_keep_their_time_across_a_reset_and_run_again_afterwards() {
 fn disk_requests_and_orphans_are_busy_and_a_frozen_disk_is_idle() {
     run(async |dir| {
         let cluster = on_disks(dir, 1, system(RUST));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         start(&cluster, &clocks, 0).await;
         let breakpoint = cluster.disk("n1").unwrap().breakpoint(0, true).unwrap();
         let stream = request(&cluster, "n1", "sync");

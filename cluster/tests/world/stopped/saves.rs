@@ -21,7 +21,7 @@ fn a_held_call_takes_effect_when_it_completes_and_never_after_a_kill() {
     run(async |dir| {
         let program = compile(dir, "cc -pthread saves.c -o $0");
         let cluster = cluster(dir, 1, system(&[&program, "{data}"]));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         let watcher = clocks.watch_saves(0).unwrap();
         start(&cluster, &clocks, 0).await;
         let before_each_call = [
@@ -63,7 +63,7 @@ fn a_step_reports_which_logs_are_synced_and_by_which_thread() {
     run(async |dir| {
         let program = compile(dir, "cc -pthread saves.c -o $0");
         let cluster = cluster(dir, 1, system(&[&program, "{data}"]));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         let watcher = clocks.watch_saves(0).unwrap();
         start(&cluster, &clocks, 0).await;
         watcher.end_step(true);

@@ -3,7 +3,7 @@
 use super::{RUST, WAIT, count, request, response, settle, start, system};
 use crate::processes::{cluster, on_disks, run};
 use crate::suite::{eventually, tests};
-use cluster::{Cluster, StoppedClocks, Tick};
+use cluster::{Cluster, Tick, VirtualClocks};
 use std::cell::Cell;
 
 tests![
@@ -12,7 +12,7 @@ tests![
     syncs_reach_a_simulated_disk: [FUSE],
 ];
 
-fn tick(cluster: &Cluster, clocks: &StoppedClocks) -> Tick {
+fn tick(cluster: &Cluster, clocks: &VirtualClocks) -> Tick {
     clocks.advance(WAIT);
     clocks.fire_timers(0).unwrap();
     let tick = Cell::new(Tick::Busy);
@@ -27,7 +27,7 @@ fn tick(cluster: &Cluster, clocks: &StoppedClocks) -> Tick {
 fn a_tick_is_silent_only_without_output() {
     run(async |dir| {
         let cluster = cluster(dir, 1, system(RUST));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         start(&cluster, &clocks, 0).await;
         let mut first_ticks = Vec::new();
         for _ in 0..count(10) {
@@ -50,7 +50,7 @@ fn skips_syncs(cluster: &Cluster) -> bool {
 fn syncs_skip_a_real_disk_only_while_the_clocks_are_stopped() {
     run(async |dir| {
         let cluster = cluster(dir, 1, system(RUST));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         start(&cluster, &clocks, 0).await;
         assert!(skips_syncs(&cluster));
         cluster.stop_all().await;
@@ -64,7 +64,7 @@ fn syncs_skip_a_real_disk_only_while_the_clocks_are_stopped() {
 fn syncs_reach_a_simulated_disk() {
     run(async |dir| {
         let cluster = on_disks(dir, 1, system(RUST));
-        let clocks = cluster.stop_clocks().unwrap();
+        let clocks = cluster.begin_virtual_time().unwrap();
         start(&cluster, &clocks, 0).await;
         assert!(!skips_syncs(&cluster));
         cluster.stop_all().await;

@@ -8,7 +8,7 @@ use crate::plan::stepping::Stepping;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The time by which a progress check or the last round of a decree may exceed the limit, because half of either proves nothing.
+/// The time by which a liveness check or the last round of a decree may exceed the limit, because half of either proves nothing.
 const LAST_ROUND_TIME: Duration = Duration::from_secs(10);
 /// The time by which a run with only stepped rounds may exceed its limit, to reach enough plans for a verdict.
 const FIRST_PLANS_OVERTIME: Duration = Duration::from_secs(40);
@@ -44,9 +44,9 @@ const LAST_STEP_TIME: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Deadline {
     pub steps: Duration,
-    /// For the steps of a progress check.
+    /// For the steps of a liveness check.
     pub check: Duration,
-    /// For a progress check that suspects a stall.
+    /// For a liveness check that suspects a stall.
     pub stall: Duration,
 }
 
@@ -55,7 +55,7 @@ impl Deadline {
         Deadline::with_checks_until(time, time)
     }
 
-    /// For the repetitions of a finding whose round took `round`. Only a progress check may use more than half of the
+    /// For the repetitions of a finding whose round took `round`. Only a liveness check may use more than half of the
     /// time until `end`, because other repetitions may follow.
     pub fn of_repetitions(now: Duration, round: Duration, end: Duration) -> Deadline {
         Deadline::with_checks_until(

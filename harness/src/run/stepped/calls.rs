@@ -291,7 +291,7 @@ impl<'a> Calls<'a> {
             _ => false,
         };
         let proposers =
-            if trace.progress_check.is_some() || trace.has_keys() || !trace.calls.iter().any(has_value) {
+            if trace.liveness_check.is_some() || trace.has_keys() || !trace.calls.iter().any(has_value) {
                 self.plan.nodes.clone()
             } else if is_due {
                 vec![self.plan.nodes[trace.origin(action)].clone()]

@@ -1,4 +1,4 @@
-//! The exceptions that the nodes survive in a stepped round: their first steps, and the nodes that need a progress check.
+//! The exceptions that the nodes survive in a stepped round: their first steps, and the nodes that need a liveness check.
 
 use super::round::Purpose;
 use crate::plan::Plan;
@@ -11,7 +11,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use steps::{Script, Trace};
 
-/// So many rounds of a cluster get an extra progress check for one exception. A program that logs an exception in every
+/// So many rounds of a cluster get an extra liveness check for one exception. A program that logs an exception in every
 /// round must leave time for the search.
 const CHECKED_ROUNDS_MAX: usize = 8;
 /// Further exceptions get no extra check and no step file.
@@ -23,7 +23,7 @@ pub struct Exceptions {
     printed: Vec<Exception>,
     /// The number of earlier rounds of the search with each signature.
     rounds: BTreeMap<String, usize>,
-    /// The nodes whose current process needs a progress check.
+    /// The nodes whose current process needs a liveness check.
     pub unchecked: BTreeSet<usize>,
     step_files: Vec<(String, String)>,
 }

@@ -7,7 +7,7 @@ use history::exit::NodeExit;
 use std::cmp::Reverse;
 use steps::{Finding, Signature, Symptom, Variety};
 
-/// Progress checks end after this many groups of stalls, because each needs a long confirmation.
+/// Liveness checks end after this many groups of stalls, because each needs a long confirmation.
 const STALL_GROUPS_MAX: usize = 8;
 /// The most groups of violations, and of crashes.
 const GROUPS_MAX: usize = 16;

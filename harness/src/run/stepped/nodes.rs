@@ -1,4 +1,4 @@
-//! The nodes during stepped rounds: their processes, held messages, stopped clocks and output.
+//! The nodes during stepped rounds: their processes, held messages, virtual clocks and output.
 
 mod backoff;
 mod output;
@@ -12,7 +12,7 @@ use crate::run::stepped::interruption::{Interruption, Stepped};
 use backoff::Backoff;
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
 use cluster::saves::SaveWatcher;
-use cluster::{Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, StoppedClocks};
+use cluster::{Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, VirtualClocks};
 use disk::{Aim, LossPolicy};
 use history::exit::ExitRecord;
 use std::cell::RefCell;
@@ -37,7 +37,7 @@ pub struct Nodes<'a> {
     pub network: HeldNetwork<'a>,
     /// One for each node, or none if the round does not watch saves.
     pub watchers: Vec<SaveWatcher>,
-    clocks: StoppedClocks,
+    clocks: VirtualClocks,
     /// The time that has passed on the nodes' clocks since the last [`Nodes::take_elapsed`].
     elapsed: Duration,
     logs: Vec<UnboundedReceiver<LogMatch>>,
@@ -69,7 +69,7 @@ impl<'a> Nodes<'a> {
             framing,
             network: cluster.network().hold()?,
             watchers: Vec::new(),
-            clocks: cluster.stop_clocks()?,
+            clocks: cluster.begin_virtual_time()?,
             elapsed: Duration::ZERO,
             holds_early_messages: false,
             start_deadline: None,

@@ -18,7 +18,7 @@ pub struct RoundSetup {
     /// The seed of the nodes' random bytes. It is small enough for any reader of JSON.
     pub seed: u64,
     pub deadline: Option<Deadline>,
-    /// The round goes on after these crashes, without progress checks, to look for a wrong answer or another crash.
+    /// The round goes on after these crashes, without liveness checks, to look for a wrong answer or another crash.
     pub known_crashes: Vec<Signature>,
 }
 
@@ -39,7 +39,7 @@ pub struct Rules {
     /// Whether the steps begin as soon as the nodes are ready.
     pub starts_cold: bool,
     pub conditions: Conditions,
-    /// Whether progress checks leave the connections alone.
+    /// Whether liveness checks leave the connections alone.
     pub avoids_resets: bool,
     /// Whether a round goes on after any exit, to look for a wrong answer.
     pub tolerates_exits: bool,
@@ -69,7 +69,7 @@ pub struct PlayedRound {
     pub has_broken_connection: bool,
     /// Whether overdue timers have fired before an input.
     pub has_fired_timers_first: bool,
-    /// Whether the deadline has ended a progress check that was confirming a stall.
+    /// Whether the deadline has ended a liveness check that was confirming a stall.
     pub has_suspected_stall: bool,
     pub interruption: Option<Interruption>,
     pub found: Option<Found>,

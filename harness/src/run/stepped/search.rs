@@ -334,7 +334,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             || self.stepper.plan.config.fail_fast
             || self.findings.is_full(Finding::Stall)
         {
-            self.search.end_progress_checks();
+            self.search.end_liveness_checks();
         }
     }
 }

@@ -188,7 +188,7 @@ impl SteppedRounds<'_> {
             }
         }
         // Shrinking only suspects a stall. Any other finding has happened in the shrunk round.
-        if shrunk.progress_check.is_some() {
+        if shrunk.liveness_check.is_some() {
             Trace {
                 is_partly_shrunk: true,
                 replays_differed: stepper.now() < times.end,

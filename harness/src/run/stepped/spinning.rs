@@ -5,7 +5,7 @@
 //! more processor time at once than ordinary work takes.
 
 use crate::ui::log;
-use cluster::StoppedClocks;
+use cluster::VirtualClocks;
 use cluster::process::ThreadTimes;
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
@@ -101,7 +101,7 @@ impl Spinners {
     }
 
     /// Returns whether the node was paused.
-    pub fn resume(&mut self, node: usize, clocks: &StoppedClocks) -> bool {
+    pub fn resume(&mut self, node: usize, clocks: &VirtualClocks) -> bool {
         let was_paused = std::mem::take(&mut self.nodes[node].is_paused);
         if was_paused {
             clocks.set_paused(node, false);
@@ -122,7 +122,7 @@ impl Spinners {
         &mut self,
         nodes: Range<usize>,
         watch: &mut StartWatch,
-        clocks: &StoppedClocks,
+        clocks: &VirtualClocks,
     ) -> bool {
         if self.starts.have_spun || watch.last_look.elapsed() < START_LOOK_INTERVAL {
             return self.starts.have_spun;
@@ -142,7 +142,7 @@ impl Spinners {
     }
 
     /// Pauses the nodes that have used up their time. Some node or client has been busy for `busy_time`.
-    pub fn pause_busy_nodes(&mut self, busy_time: Duration, clocks: &StoppedClocks) {
+    pub fn pause_busy_nodes(&mut self, busy_time: Duration, clocks: &VirtualClocks) {
         if !self.has_any_spun && self.last_look.elapsed() < LOOK_INTERVAL {
             return;
         }

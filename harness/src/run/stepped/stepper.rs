@@ -29,7 +29,7 @@ use cluster::network::{HoldEvents, MessageId};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use steps::{
-    Action, Crash, Fate, MemberStep, Message, Operation, Options, ProgressCheck, Request, SavePlace, Saves,
+    Action, Crash, Fate, LivenessCheck, MemberStep, Message, Operation, Options, Request, SavePlace, Saves,
     Stepper, Stopped, Trace, WholeTrace,
 };
 use tokio::sync::watch;
@@ -231,7 +231,7 @@ impl<'a> ClusterStepper<'a> {
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> Stepped) -> Result<(), Stopped> {
         let is_confirming = self
             .trace
-            .progress_check
+            .liveness_check
             .as_ref()
             .map(|check| check.confirms_from.is_some());
         let deadline = self.setup.deadline.map(|it| match is_confirming {
@@ -258,7 +258,7 @@ impl<'a> ClusterStepper<'a> {
         (
             self.trace.is_violation,
             self.trace.exit,
-            self.trace.progress_check,
+            self.trace.liveness_check,
         ) = (false, None, None);
         self.trace.disagreement = None;
         self.round.similar.clear();
@@ -521,7 +521,7 @@ impl Stepper for ClusterStepper<'_> {
         self.oracle.printed_positions()
     }
 
-    fn needs_progress_check(&self, node: usize) -> bool {
+    fn needs_liveness_check(&self, node: usize) -> bool {
         self.exceptions.unchecked.contains(&node)
     }
 
@@ -537,7 +537,7 @@ impl Stepper for ClusterStepper<'_> {
         self.keep_service_after_jump();
     }
 
-    fn note_known_stall(&mut self, check: &ProgressCheck) {
+    fn note_known_stall(&mut self, check: &LivenessCheck) {
         self.keep_known_stall(check);
     }
 

@@ -25,7 +25,7 @@ const STEP_LOG_FILE: &str = "steps.log";
 
 pub fn save_trace(trace: &Trace, plan: &Plan, directory: &RunDir) -> Result<()> {
     let mut shown = trace.sampled();
-    if let Some(caveat) = cluster::StoppedClocks::caveat().filter(|_| trace.has_finding()) {
+    if let Some(caveat) = cluster::VirtualClocks::caveat().filter(|_| trace.has_finding()) {
         shown.comparison = Some(
             shown
                 .comparison

@@ -42,7 +42,7 @@ pub fn trial(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir:
     let (start, mut workers) = (Instant::now(), Workers::default());
     let mut hunt = Hunt::new(&mut stepper, &mut workers, Budget::of_trial(), None);
     // The confirmation of a stall takes too long for a trial.
-    hunt.search.end_progress_checks();
+    hunt.search.end_liveness_checks();
     hunt.run(&|search, report, _| {
         if stepping.is_store {
             // A test gives up by the same rule.

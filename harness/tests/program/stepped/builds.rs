@@ -68,7 +68,7 @@ fn no_round_sees_a_part_of_an_earlier_build_and_a_slow_build_names_the_key() {
     let place = Place::new();
     place.write("tool.c", "int main(void) { return 0; }");
     shell(&place, "mkdir dist; touch dist/old");
-    // Only a limit on processor time takes as long under a stopped clock.
+    // Only a limit on processor time takes as long under a virtual clock.
     let slow = "(ulimit -t 1; exec cat /dev/zero >/dev/null) || true";
     let build =
         format!("rm -r dist; mkdir dist; cp tool.c dist; cc -fsanitize=address -o dist/tool tool.c; {slow}");

@@ -12,7 +12,7 @@ pub const CANNOT_STEP: &str = "cannot be stepped";
 /// A node's script is a part of its start. Under the tracer on a busy machine, a script can outlast the default timeout.
 pub const START_TIMEOUT: &str = "timeout_ms = 120000";
 
-/// Exits if a clock is behind its mark, and sets the marks. The sleep passes quickly on a stopped clock.
+/// Exits if a clock is behind its mark, and sets the marks. The sleep passes quickly on a virtual clock.
 const CHECK_CLOCKS: &str = r#"import os, sys, time
 if os.path.exists(sys.argv[1]):
     wall, monotonic = map(float, open(sys.argv[1]).read().split())

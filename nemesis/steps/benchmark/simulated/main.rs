@@ -214,7 +214,7 @@ impl Job {
             (rounds, work) = (rounds + 1, work + work_of(cluster.trace()));
             is_found = cluster.trace().finding() >= Some(least);
             if cluster.trace().has_finding() {
-                search.end_progress_checks();
+                search.end_liveness_checks();
             }
         }
         json!({ "is_found": is_found, "rounds": rounds, "work": work, "rules": search.coverage() })
@@ -277,7 +277,7 @@ fn player<R: Replica + 'static>(
         Cluster::<R>::new(setup, seed, i64::MAX),
         Search::new(options, seed),
     );
-    search.end_progress_checks();
+    search.end_liveness_checks();
     (0..10).find(|_| search.run_round(&mut cluster).is_ok() && search.fork().is_some())?;
     Some(Box::new(move |sequence| {
         load();

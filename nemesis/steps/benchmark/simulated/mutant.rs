@@ -92,7 +92,7 @@ impl Mutant {
                 store,
                 may_duplicate: false,
                 nodes_propose_unasked,
-                // As in a real run, no check of progress is possible then.
+                // As in a real run, no liveness check is possible then.
                 quorums: options.quorums.filter(|_| !nodes_propose_unasked),
                 ..options
             },

@@ -24,7 +24,7 @@ pub(super) enum Kind {
     UnknownNode(String),
     Missing(Pattern),
     NoDatagram(Pattern),
-    /// A progress check has ended without a result, for this reason.
+    /// A liveness check has ended without a result, for this reason.
     Undecided(&'static str),
     /// A write of a fill has not succeeded.
     ShortFill {

@@ -22,7 +22,7 @@ use crate::trace::{
 const VERSION: u64 = 1;
 /// The limit of a wait that names none.
 const DEFAULT_WAIT_MS: u64 = 1000;
-/// The first span of a progress check that names none, and the shortest span.
+/// The first span of a liveness check that names none, and the shortest span.
 const DEFAULT_SPAN_MS: u64 = 5000;
 const SPAN_MS_MIN: u64 = 1000;
 /// The longest wait: an hour.

@@ -10,7 +10,7 @@
 //! - `trials` play a missed plan again with other remedies, and remember the remedies that work.
 //! - `unstructured` rounds and `partitions` need no recognition, and `leases` disturbs the renewal of a lease.
 //! - `saves` crashes or delays a node in the middle of a save.
-//! - The `agenda` chooses among these. Between them, the rounds of `service` check progress.
+//! - The `agenda` chooses among these. Between them, the rounds of `service` check liveness.
 
 mod agenda;
 mod conclusion;
@@ -46,7 +46,7 @@ use recognise::{Profile, Recognition};
 use round::Round;
 use trials::Trial;
 
-/// The first round that checks progress follows the survey and the experiment. Further such rounds begin when the plans
+/// The first round that checks liveness follows the survey and the experiment. Further such rounds begin when the plans
 /// have had their first turn.
 const FIRST_CHECK: usize = 3;
 const SECOND_CHECK: usize = 20;
@@ -110,7 +110,7 @@ impl DecreeSearch {
         self.rounds += 1;
         let Some(theme) = theme else {
             let quorums = options.quorums.as_ref().expect("a check needs quorums");
-            let may_go_on = self.check_progress(stepper, (options, quorums), majorities, rng, journal)?;
+            let may_go_on = self.check_liveness(stepper, (options, quorums), majorities, rng, journal)?;
             return if may_go_on {
                 conclude(stepper, options)
             } else {
@@ -152,7 +152,7 @@ impl DecreeSearch {
         }
     }
 
-    /// `None` if the next round checks progress.
+    /// `None` if the next round checks liveness.
     fn next_theme(&self, options: &Options, majorities: &Majorities) -> Option<Theme> {
         let round = self.rounds + 1;
         let is_turn = round == FIRST_CHECK || round >= SECOND_CHECK && round.is_multiple_of(ROUNDS_PER_CHECK);

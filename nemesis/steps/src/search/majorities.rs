@@ -7,7 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::ProgressReport;
-use crate::progress::{self, KnownSymptoms, Service};
+use crate::liveness::{self, KnownSymptoms, Service};
 use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::{Options, Quorums, Stepper};
 use crate::trace::{Fate, Message};
@@ -112,7 +112,7 @@ impl Quorums {
             && !nodes
                 .iter()
                 .any(|&node| has_lost_state(node, stepper) || has_ended(node, stepper))
-            && progress::has_enough_members(stepper, nodes)
+            && liveness::has_enough_members(stepper, nodes)
     }
 }
 

@@ -26,10 +26,10 @@ pub struct SearchReport {
     /// The changes of leader, if the system is a store with many keys. The fields about Paxos are then empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log: Option<LogReport>,
-    /// The progress checks. Absent if the run has none, or has found a stall.
+    /// The liveness checks. Absent if the run has none, or has found a stall.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub progress: Option<ProgressReport>,
-    /// Whether the progress checks have ended early, because they had found many different stalls.
+    /// Whether the liveness checks have ended early, because they had found many different stalls.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_too_many_stalls: bool,
     /// The crashes and violations without a step file, because the run already had the most groups of their kind.

@@ -17,7 +17,7 @@ const FURTHER_DELIVERIES_MAX: usize = 60;
 /// The late messages and the duplicates of a trace, untested. A stall has none, because each test would need a
 /// confirmation.
 pub fn anomalies(trace: &Trace) -> Vec<Anomaly> {
-    if trace.progress_check.is_some() {
+    if trace.liveness_check.is_some() {
         return Vec::new();
     }
     // For each step, the first step of its attempt.

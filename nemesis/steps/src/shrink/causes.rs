@@ -197,7 +197,7 @@ impl<'a> Causes<'a> {
     pub(super) fn unrelated(&self) -> Vec<usize> {
         let mut is_related = vec![false; self.parents.len()];
         let mut is_heard = vec![false; self.trace.nodes.len()];
-        for &node in self.trace.progress_check.iter().flat_map(|check| &check.nodes) {
+        for &node in self.trace.liveness_check.iter().flat_map(|check| &check.nodes) {
             is_heard[node] = true;
         }
         for step in (0..self.parents.len()).rev() {

@@ -50,7 +50,7 @@ pub(crate) enum Kind {
     /// Removes a crash with the steps in which the nodes connect again. Without the crash, a wait for such a
     /// connection would last until a timeout, and change the round.
     Restart,
-    /// Removes the subject and all later steps, so that the progress check begins earlier.
+    /// Removes the subject and all later steps, so that the liveness check begins earlier.
     Tail,
     /// Removes the calls on the subject's key.
     Key,
@@ -97,7 +97,7 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
         causes.unrelated(),
         if has_keys { 0.8 } else { 0.95 },
     );
-    if trace.progress_check.is_some() && !has_keys {
+    if trace.liveness_check.is_some() && !has_keys {
         for step in [0, 2, 3].map(|quarters| all().len() * quarters / 4) {
             add(Kind::Tail, step, Vec::from_iter(step..all().end), 0.5);
         }

@@ -221,12 +221,12 @@ impl Themes<'_> {
         let victories = self.campaigns.iter().map(|it| it.victory() + 1);
         let eighths = (0..8).map(|it| first + (end - first) * it / 8);
         let mut starts = Vec::from_iter(bounds.iter().copied().chain(victories).chain(eighths));
-        starts.retain(|&start| start < end && (start > first || trace.progress_check.is_some()));
+        starts.retain(|&start| start < end && (start > first || trace.liveness_check.is_some()));
         starts.sort_unstable();
         starts.dedup();
         for start in starts {
             let share = start.saturating_sub(first) as f64 / (end - first) as f64;
-            let best = if trace.progress_check.is_some() { 0.7 } else { 0.5 };
+            let best = if trace.liveness_check.is_some() { 0.7 } else { 0.5 };
             self.add(Kind::Tail, start, Vec::from_iter(start..end), 0.05 + best * share);
         }
     }

@@ -22,7 +22,7 @@ mod twins;
 use super::campaigns::{Campaign, campaigns};
 use super::cuts::{Cut, Kind, smaller_fill};
 use crate::fill::fill;
-use crate::progress::{self, KnownSymptoms, Rigour};
+use crate::liveness::{self, KnownSymptoms, Rigour};
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Crash, Fate, SLOW_POLL_MS, Trace};
 use twins::Twins;
@@ -65,7 +65,7 @@ pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) ->
         variant.complete_witnesses()?;
         variant.position += 1;
     }
-    match &original.progress_check {
+    match &original.liveness_check {
         None => variant.seek_finding()?,
         Some(check) => variant.act(|stepper| {
             let known = KnownSymptoms::default();
@@ -73,7 +73,7 @@ pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) ->
                 converges: check.converges,
                 ..Rigour::QUICK
             };
-            progress::check(stepper, &check.nodes, check.span_ms, None, rigour, &known).map(drop)
+            liveness::check(stepper, &check.nodes, check.span_ms, None, rigour, &known).map(drop)
         })?,
     }
     Ok(variant.origins)

@@ -34,7 +34,7 @@ pub struct Exit {
 
 /// The last part of a round, in which some nodes run without faults and have to complete an update.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct ProgressCheck {
+pub struct LivenessCheck {
     /// The connected nodes. All other nodes stay silent.
     pub nodes: Vec<usize>,
     /// Index of the first step. A stored trace has only a sample of the steps from there on.
@@ -80,7 +80,7 @@ impl Serialize for WholeTrace {
         let WholeTrace(trace) = self;
         let signature = trace.exit.as_ref().map_or("", |exit| &exit.signature);
         let confirms_from = trace
-            .progress_check
+            .liveness_check
             .as_ref()
             .and_then(|check| check.confirms_from);
         (trace, signature, confirms_from).serialize(serializer)
@@ -91,7 +91,7 @@ impl<'de> Deserialize<'de> for WholeTrace {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<WholeTrace, D::Error> {
         let (mut trace, signature, confirms_from): (Trace, _, _) = Deserialize::deserialize(deserializer)?;
         trace.exit = trace.exit.map(|exit| Exit { signature, ..exit });
-        trace.progress_check = trace.progress_check.map(|check| ProgressCheck {
+        trace.liveness_check = trace.liveness_check.map(|check| LivenessCheck {
             confirms_from,
             ..check
         });
@@ -113,7 +113,7 @@ pub struct StallNote {
     pub is_of_reads: bool,
     /// The names of the nodes that no longer count for a majority.
     pub removed: Vec<String>,
-    /// See [`ProgressCheck::elapsed_ms`].
+    /// See [`LivenessCheck::elapsed_ms`].
     pub elapsed_ms: u64,
     /// Whether the search has never seen an update succeed, so that stepping itself may be the cause.
     pub is_doubtful: bool,
@@ -121,7 +121,7 @@ pub struct StallNote {
     pub follows_restart: bool,
     /// Whether several proposers of a decree kept beginning new attempts without waiting.
     pub is_duel: bool,
-    /// See [`ProgressCheck::lag`].
+    /// See [`LivenessCheck::lag`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lag: Option<Lag>,
 }
@@ -132,7 +132,7 @@ impl StallNote {
 
     /// `None` unless the trace ends in a stall.
     pub fn of(trace: &Trace, is_doubtful: bool) -> Option<StallNote> {
-        let check = trace.progress_check.as_ref().filter(|check| check.is_stall)?;
+        let check = trace.liveness_check.as_ref().filter(|check| check.is_stall)?;
         let names = |are_connected: bool| {
             let nodes = (0..trace.nodes.len()).filter(|node| check.nodes.contains(node) == are_connected);
             nodes.map(|node| trace.nodes[node].clone()).collect()
@@ -206,7 +206,7 @@ impl Trace {
         } else if self.exit.is_some() {
             Some(Finding::Crash)
         } else {
-            self.progress_check.as_ref()?.is_stall.then_some(Finding::Stall)
+            self.liveness_check.as_ref()?.is_stall.then_some(Finding::Stall)
         }
     }
 
@@ -217,7 +217,7 @@ impl Trace {
 
     /// The names of the node that has crashed, or of the stalled nodes. Empty for a violation.
     pub fn failed_nodes(&self) -> Vec<String> {
-        let has_failed = |node: &usize| match (&self.exit, &self.progress_check) {
+        let has_failed = |node: &usize| match (&self.exit, &self.liveness_check) {
             _ if self.is_violation => false,
             (Some(exit), _) => exit.node == *node,
             (None, check) => check.as_ref().is_some_and(|it| it.nodes.contains(node)),
@@ -229,7 +229,7 @@ impl Trace {
     /// Whether this round has the finding of another round, so that the same headline fits both.
     pub fn repeats(&self, other: &Trace) -> bool {
         let check = |trace: &Trace| {
-            let check = trace.progress_check.as_ref()?;
+            let check = trace.liveness_check.as_ref()?;
             // Without the removals, the nodes may be a minority, which rightly stalls.
             let left = Vec::from_iter((0..trace.nodes.len()).filter(|&node| trace.has_left(node)));
             let lagging = check.lag.as_ref().map(|lag| lag.node.clone());
@@ -252,7 +252,7 @@ impl Trace {
             .filter_map(|call| call.ended)
             .min();
         let check = self
-            .progress_check
+            .liveness_check
             .as_ref()
             .filter(|check| check.is_stall && self.has_keys());
         check.zip(first).is_some_and(|(check, first)| {
@@ -263,7 +263,7 @@ impl Trace {
     }
 
     /// Whether a chain of messages goes on and on without a timer, while several nodes have open proposals.
-    fn has_duel(&self, check: &ProgressCheck) -> bool {
+    fn has_duel(&self, check: &LivenessCheck) -> bool {
         let is_proposing = |&&node: &&usize| {
             self.calls
                 .iter()
@@ -287,9 +287,9 @@ impl Trace {
             .is_some_and(|exit| matches!(last, Some(Action::Crash { node, .. }) if node == exit.node))
     }
 
-    /// The number of steps that lead to the progress check, or of all steps. Only these can be shrunk.
+    /// The number of steps that lead to the liveness check, or of all steps. Only these can be shrunk.
     pub fn lead_up(&self) -> usize {
-        self.progress_check
+        self.liveness_check
             .as_ref()
             .map_or(self.steps.len(), |check| check.first_step)
     }

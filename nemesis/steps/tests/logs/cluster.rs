@@ -179,8 +179,8 @@ impl<R: Replica> Cluster<R> {
 
     fn spend(&mut self, cost: i64) -> Result<(), Stopped> {
         self.budget -= cost;
-        // As with real nodes, a progress check may run over.
-        if self.budget < 0 && self.trace.progress_check.is_none() {
+        // As with real nodes, a liveness check may run over.
+        if self.budget < 0 && self.trace.liveness_check.is_none() {
             Err(Stopped)
         } else {
             Ok(())

@@ -16,7 +16,7 @@ fn accusations<R: Replica>(setup: Setup) -> Vec<String> {
     let baseline = observe_baseline(&Trace::default(), &mut cluster).unwrap();
     assert!(baseline.is_some(), "{} is not recognised", setup.name);
     let mut search = Search::new(run::options(setup), 1);
-    search.end_progress_checks();
+    search.end_liveness_checks();
     let accusation = |round: usize| {
         search.run_round(&mut cluster).unwrap();
         let trace = Trace {
@@ -61,7 +61,7 @@ fn no_step_of_a_correct_log_is_accused() {
 fn explained(setup: Setup) -> (String, bool) {
     let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
     let mut search = Search::new(run::options(setup), 1);
-    search.end_progress_checks();
+    search.end_liveness_checks();
     let is_found = |_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation;
     assert!((0..200).any(is_found), "{} is not found", setup.bug);
     cluster.is_repeating = true;

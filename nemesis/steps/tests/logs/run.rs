@@ -83,7 +83,7 @@ pub fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
         if cluster.trace().has_finding() {
             // As in a real run, a stall must not hide a wrong answer.
             stall = Some(cluster.trace().clone());
-            search.end_progress_checks();
+            search.end_liveness_checks();
         }
     }
     let mut run = Run {

@@ -258,7 +258,7 @@ fn most_rounds_have_a_successful_call_even_if_the_first_election_often_fails() {
     for (style, limit) in [(SILENT_RIVALS, 90), (EARLY_LEADER, 40), (RANKED, 70)] {
         let mut cluster = Cluster::<Raft>::new(style, 1, 10 * SEARCH_BUDGET);
         let mut search = Search::new(options(style), 1);
-        search.end_progress_checks();
+        search.end_liveness_checks();
         let mut without_success = 0;
         for _ in 0..200 {
             search.run_round(&mut cluster).unwrap();

@@ -43,7 +43,7 @@ fn sixty_replays_leave_at_most_twice_the_proof_and_the_same_bug() {
                 "{}, {bug}: {shrunk:?}",
                 style.name
             );
-            assert_eq!(cluster.trace().progress_check, None);
+            assert_eq!(cluster.trace().liveness_check, None);
 
             let mut correct = Cluster::<Raft>::new(style, 1, i64::MAX);
             steps::replay(&Script::from_trace(cluster.trace()), &mut correct).unwrap();

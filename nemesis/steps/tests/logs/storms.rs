@@ -93,7 +93,7 @@ fn after_snapshot(bug: &'static str, check: &str) -> (Cluster<Raft>, Trace) {
 #[test]
 fn a_member_that_never_catches_up_is_a_stall_that_replays() {
     let (mut cluster, trace) = after_snapshot("install-stops-commits", "converge");
-    let lag = trace.progress_check.as_ref().unwrap().lag.clone().unwrap();
+    let lag = trace.liveness_check.as_ref().unwrap().lag.clone().unwrap();
     assert!(lag.node == "n3" && lag.position < lag.others_position, "{lag:?}");
     let json = Script::from_trace(&trace).to_json();
     assert!(json.contains(r#""do":"converge""#), "{json}");
@@ -149,5 +149,5 @@ fn some_storms_write_more_entries_than_a_long_fill() {
 fn the_search_finds_a_member_that_never_catches_up() {
     let mut cluster = cluster::<Raft>(STYLES[0].with("install-stops-commits"));
     assert_eq!(first_finding(&mut cluster, 40), Some(Finding::Stall));
-    assert!(cluster.trace().progress_check.as_ref().unwrap().lag.is_some());
+    assert!(cluster.trace().liveness_check.as_ref().unwrap().lag.is_some());
 }

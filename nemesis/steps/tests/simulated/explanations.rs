@@ -17,7 +17,7 @@ fn no_step_of_a_correct_decree_is_accused() {
         let baseline = observe_baseline(&Trace::default(), &mut cluster).unwrap();
         recognised += usize::from(baseline.is_some());
         let mut search = Search::new(cluster.search_options(false), 1);
-        search.end_progress_checks();
+        search.end_liveness_checks();
         for round in 1..=ROUNDS {
             search.run_round(&mut cluster).unwrap();
             let trace = Trace {

@@ -4,7 +4,7 @@ use steps::{Script, Stepper, Trace};
 
 /// Asserts that the step file of a round gives the same round on `twin`, which makes the same random choices.
 pub fn assert_replays(recorded: &Trace, first_jump: Option<usize>, twin: &mut impl Stepper, place: &str) {
-    if first_jump.is_some() && recorded.progress_check.is_none() {
+    if first_jump.is_some() && recorded.liveness_check.is_none() {
         // No step records a jump of the clocks, so such a round must never need a step file.
         assert!(!recorded.has_finding(), "{place}");
         return;
@@ -14,7 +14,7 @@ pub fn assert_replays(recorded: &Trace, first_jump: Option<usize>, twin: &mut im
     let script = Script::from_json(&Script::from_trace(recorded).to_json()).unwrap();
     let replayed = steps::replay(&script, twin).unwrap();
     let again = twin.trace();
-    // A progress check is one step of the file, and chooses its own calls.
+    // A liveness check is one step of the file, and chooses its own calls.
     for step in 0..recorded.lead_up() {
         assert_eq!(
             again.steps.get(step),
@@ -24,7 +24,7 @@ pub fn assert_replays(recorded: &Trace, first_jump: Option<usize>, twin: &mut im
     }
     assert!(replayed.is_exact(), "{place}: {}", replayed.comparison());
     assert_eq!(again.finding(), recorded.finding(), "{place}");
-    if recorded.progress_check.is_none() {
+    if recorded.liveness_check.is_none() {
         assert_eq!(again.steps.len(), recorded.steps.len(), "{place}");
         assert_eq!(again.messages, recorded.messages, "{place}");
         assert_eq!(again.calls, recorded.calls, "{place}");

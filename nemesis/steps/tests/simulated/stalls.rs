@@ -1,4 +1,4 @@
-//! Progress checks of a decree: no correct style is accused, and an undeclared need for all acceptors is a stall.
+//! Liveness checks of a decree: no correct style is accused, and an undeclared need for all acceptors is a stall.
 
 use steps::{Finding, Script, Search, Stepper, replay};
 
@@ -23,7 +23,7 @@ fn no_correct_style_stalls() {
                 "{}, seed {seed}: {}",
                 style.name,
                 Script::from_trace(&steps::Trace {
-                    progress_check: None,
+                    liveness_check: None,
                     ..trace.sampled()
                 })
                 .to_json()

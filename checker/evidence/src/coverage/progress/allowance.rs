@@ -5,7 +5,7 @@ use checker::{AnyModel, Capability};
 use history::History;
 use history::text::seconds;
 
-/// A longer timeout gives the run a failover time, unless stopped clocks have exaggerated the timeout.
+/// A longer timeout gives the run a failover time, unless virtual clocks have exaggerated the timeout.
 const ELECTION_TIMEOUT_MS_MAX: u64 = 2000;
 /// Two elections with the longest usual timeouts. A steady fault of the default length outlasts this time and a client's timeout.
 const ASSUMED_NS: u64 = 3_500_000_000;

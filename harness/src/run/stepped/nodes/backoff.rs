@@ -1,6 +1,6 @@
 //! The pauses between the tests for idle nodes. Nodes are rarely idle at once, and they need the processor.
 
-use cluster::StoppedClocks;
+use cluster::VirtualClocks;
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
@@ -50,13 +50,13 @@ fn yield_processor() -> bool {
 /// Pauses that grow while the nodes stay busy. They begin anew when a test has ended a short wait, because the node
 /// was then waiting for the harness.
 pub struct Backoff<'a> {
-    clocks: &'a StoppedClocks,
+    clocks: &'a VirtualClocks,
     busy_since: Instant,
     short_waits: u32,
 }
 
 impl Backoff<'_> {
-    pub fn new(clocks: &StoppedClocks) -> Backoff<'_> {
+    pub fn new(clocks: &VirtualClocks) -> Backoff<'_> {
         Backoff {
             clocks,
             busy_since: Instant::now(),

@@ -53,9 +53,9 @@ impl ClusterStepper<'_> {
         is_excused.then_some((node, held))
     }
 
-    /// Records the running progress check, and keeps the steps that have led to it.
+    /// Records the running liveness check, and keeps the steps that have led to it.
     pub(super) fn keep_service_after_jump(&mut self) {
-        let Some(check) = &self.trace.progress_check else {
+        let Some(check) = &self.trace.liveness_check else {
             return;
         };
         let nodes = Vec::from_iter(check.nodes.iter().map(|&node| self.trace.nodes[node].clone()));

@@ -4,7 +4,7 @@ use super::ClusterStepper;
 use crate::run::stepped::round::Found;
 use evidence::crashes;
 use history::exit::NodeExit;
-use steps::{Finding, LogLine, ProgressCheck};
+use steps::{Finding, LivenessCheck, LogLine};
 
 impl ClusterStepper<'_> {
     pub(super) fn passed_crashes(&self) -> impl Iterator<Item = &Found> {
@@ -29,9 +29,9 @@ impl ClusterStepper<'_> {
         }
     }
 
-    /// A known exit still ends a progress check, which could prove nothing without the node.
+    /// A known exit still ends a liveness check, which could prove nothing without the node.
     fn note_if_known(&mut self) -> bool {
-        let (Some(exit), None) = (&self.trace.exit, &self.trace.progress_check) else {
+        let (Some(exit), None) = (&self.trace.exit, &self.trace.liveness_check) else {
             return false;
         };
         // A node that has crashed often does so again at its restart, and the other nodes on the same message.
@@ -51,9 +51,9 @@ impl ClusterStepper<'_> {
     }
 
     /// Keeps the round as a stall, so that a replay of its steps ends with the whole check.
-    pub(super) fn keep_known_stall(&mut self, check: &ProgressCheck) {
+    pub(super) fn keep_known_stall(&mut self, check: &LivenessCheck) {
         let mut found = self.found();
-        found.round.0.progress_check = Some(ProgressCheck {
+        found.round.0.liveness_check = Some(LivenessCheck {
             is_stall: true,
             ..check.clone()
         });

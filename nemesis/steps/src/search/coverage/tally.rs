@@ -86,7 +86,7 @@ impl Standing {
     }
 }
 
-/// One row for each rule, followed by the rows about progress. `served` is the number of rounds with a passed progress check.
+/// One row for each rule, followed by the rows about progress. `served` is the number of rounds with a passed liveness check.
 pub(crate) fn rows(
     standings: &[Standing],
     copies: &Copies,

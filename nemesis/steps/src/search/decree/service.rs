@@ -10,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use super::DecreeSearch;
 use super::ledger::Entry;
 use super::round::{Round, TIMEOUT_MS};
-use crate::progress::{self, Rigour, Service};
+use crate::liveness::{self, Rigour, Service};
 use crate::search::End;
 use crate::search::majorities::Majorities;
 use crate::stepper::{Options, Quorums, Stepper, Stopped};
@@ -22,7 +22,7 @@ const MAJORITIES: usize = 3;
 
 impl DecreeSearch {
     /// Returns whether the round may go on.
-    pub(super) fn check_progress(
+    pub(super) fn check_liveness(
         &mut self,
         stepper: &mut dyn Stepper,
         (options, quorums): (&Options, &Quorums),
@@ -61,7 +61,7 @@ impl DecreeSearch {
             else {
                 break;
             };
-            let service = progress::check(
+            let service = liveness::check(
                 stepper,
                 &members,
                 quorums.span_ms(TIMEOUT_MS),
@@ -86,8 +86,8 @@ pub(super) fn check_after_exceptions(
     majorities: &mut Majorities,
 ) -> Result<bool, Stopped> {
     let mut nodes = Vec::from_iter(0..stepper.trace().nodes.len());
-    nodes.sort_by_key(|&node| !stepper.needs_progress_check(node));
-    let is_due = stepper.needs_progress_check(nodes[0])
+    nodes.sort_by_key(|&node| !stepper.needs_liveness_check(node));
+    let is_due = stepper.needs_liveness_check(nodes[0])
         && majorities.report.passed > 0
         && options.learners.is_empty()
         && !stepper.trace().has_finding();
@@ -98,7 +98,7 @@ pub(super) fn check_after_exceptions(
         return Ok(true);
     };
     let (start, span_ms) = (stepper.trace().steps.len(), quorums.span_ms(TIMEOUT_MS));
-    let service = progress::check(
+    let service = liveness::check(
         stepper,
         &members,
         span_ms,

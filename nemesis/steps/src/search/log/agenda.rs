@@ -9,7 +9,7 @@ use crate::search::coverage::Need;
 use crate::search::merge::{Merge, merge_fields};
 use crate::stepper::Options;
 
-/// The first surveys are each followed by a round of progress checks, with this many writes for each majority.
+/// The first surveys are each followed by a round of liveness checks, with this many writes for each majority.
 const SERVICE_WRITES: [usize; 2] = [1, 6];
 
 /// The work of a round, in messages: for starting its nodes, and as a guess while it runs.
@@ -33,9 +33,9 @@ const FIRST_SEQUENCES: usize = 30;
 pub(super) enum Theme {
     /// Learns how the system elects.
     Survey {
-        checks_progress: bool,
+        checks_liveness: bool,
     },
-    /// Only progress checks, on new nodes. Their stall has a short story, and they need no steering.
+    /// Only liveness checks, on new nodes. Their stall has a short story, and they need no steering.
     Service {
         writes: usize,
     },
@@ -67,7 +67,7 @@ impl Agenda {
         } else if !profile.is_known() {
             self.surveys += 1;
             Theme::Survey {
-                checks_progress: self.surveys > SERVICE_WRITES.len(),
+                checks_liveness: self.surveys > SERVICE_WRITES.len(),
             }
         } else if let Some(sign) = profile.untried_sign() {
             Theme::SignTrial(sign)

@@ -1,7 +1,7 @@
 //! The state of the search during one round, and the parts from which plans are built.
 //!
 //! Scripts divide the nodes into two `sides`. `duties` are the work of one leader, `reigns` change the leader,
-//! and the `ledger` chooses the keys. `service` has the progress checks.
+//! and the `ledger` chooses the keys. `service` has the liveness checks.
 
 mod compaction;
 mod duties;
@@ -40,7 +40,7 @@ pub(crate) struct Round<'a> {
     pub(crate) options: &'a Options,
     pub(crate) profile: &'a mut Profile,
     pub(crate) majorities: &'a mut Majorities,
-    /// Whether the plan aims at stalls, so that progress checks follow it at once.
+    /// Whether the plan aims at stalls, so that liveness checks follow it at once.
     pub(crate) needs_checks: bool,
     pub(crate) rng: &'a mut ChaCha8Rng,
     pub(crate) faults: Faults,
@@ -50,7 +50,7 @@ pub(crate) struct Round<'a> {
     pub(crate) turn: usize,
     /// The steps and the apparent winner of the last election that a move has held. Only steering may use it.
     pub(crate) elected: Option<(Range<usize>, usize)>,
-    /// Whether the plan ends with its own progress checks.
+    /// Whether the plan ends with its own liveness checks.
     pub(crate) has_checked: bool,
     crashes: usize,
     /// The first step after the cluster has formed, or 0.

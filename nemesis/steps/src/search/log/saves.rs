@@ -90,7 +90,7 @@ impl Tour<'_, '_> {
         }
         self.round.audit_last_writes()?;
         let mut nodes = 0..self.round.profile.nodes;
-        if nodes.any(|node| self.round.player.stepper().needs_progress_check(node)) {
+        if nodes.any(|node| self.round.player.stepper().needs_liveness_check(node)) {
             self.round.check_majorities(1)?;
         }
         Ok(())
@@ -218,7 +218,7 @@ impl Tour<'_, '_> {
         Ok(self.round.player.trace().calls.last().is_some_and(Call::is_ok))
     }
 
-    /// The winner of the last election, or else the node that has passed the last progress check.
+    /// The winner of the last election, or else the node that has passed the last liveness check.
     fn leader(&self) -> Option<usize> {
         let calls = self.round.player.trace().calls.iter().rev();
         let server = calls.filter(|call| call.is_ok()).map(|call| call.node).take(1);

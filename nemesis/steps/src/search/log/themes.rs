@@ -1,4 +1,4 @@
-//! Plays a round with its theme: a survey, a trial of a sign, a plan, or only progress checks.
+//! Plays a round with its theme: a survey, a trial of a sign, a plan, or only liveness checks.
 
 use super::agenda::Theme;
 use super::execute::{Election, Move, Until};
@@ -18,10 +18,10 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
     let played = match theme {
         Theme::Plan(plan, turn) => play_plan(round, &PLANS[plan], turn),
         Theme::Survey {
-            checks_progress: true,
+            checks_liveness: true,
         } => survey(round),
         Theme::Survey {
-            checks_progress: false,
+            checks_liveness: false,
         } => return survey(round),
         Theme::Service { writes } => {
             // The crudest bugs show in this round, and further reads would only lengthen their stories.
@@ -40,7 +40,7 @@ pub(super) fn play(round: &mut Round<'_>, theme: Theme) -> Played {
     }
     // Each node is a member of one of the bare majorities.
     let has_exception =
-        (0..round.profile.nodes).any(|node| round.player.stepper().needs_progress_check(node));
+        (0..round.profile.nodes).any(|node| round.player.stepper().needs_liveness_check(node));
     if round.needs_checks || has_exception || round.majorities.are_due() {
         round.check_majorities(1)?;
         if round.profile.is_known() && round.chance(CONVERGENCE) {

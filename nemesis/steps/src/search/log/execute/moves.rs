@@ -64,7 +64,7 @@ pub(crate) enum Move {
     Flush,
 }
 
-/// A progress check, with its first span and its first write.
+/// A liveness check, with its first span and its first write.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Check {
     pub(crate) nodes: Vec<usize>,

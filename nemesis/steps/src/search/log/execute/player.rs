@@ -2,7 +2,7 @@
 
 use super::moves::{Check, Move, Talk, Until};
 use crate::fill::fill;
-use crate::progress::{self, KnownSymptoms, Rigour, Service};
+use crate::liveness::{self, KnownSymptoms, Rigour, Service};
 use crate::search::log::recognise::{Pace, Victory};
 use crate::search::{End, Played};
 use crate::stepper::Stepper;
@@ -169,13 +169,13 @@ impl<'a> Player<'a> {
         self.talk(&Talk::new(node, &peers, Until::Silence)).map(|()| true)
     }
 
-    /// Plays a progress check.
+    /// Plays a liveness check.
     pub(crate) fn serve(&mut self, check: Check) -> Played<Service> {
         self.check()?;
         let (nodes, write, mut rigour) = (&check.nodes, Some(check.write), self.rigour);
         rigour.converges = check.converges;
         let known = &self.known_symptoms;
-        let service = progress::check(self.stepper, nodes, check.span_ms, write, rigour, known)?;
+        let service = liveness::check(self.stepper, nodes, check.span_ms, write, rigour, known)?;
         self.flag_background();
         if let Some(server) = service.prompt_server() {
             self.began[server] = self.now();

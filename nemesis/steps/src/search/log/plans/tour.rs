@@ -89,7 +89,7 @@ impl Tour<'_, '_> {
         nodes
     }
 
-    /// Elects a candidate, or else another member of its majority. After a failure, that majority gets a progress check, or
+    /// Elects a candidate, or else another member of its majority. After a failure, that majority gets a liveness check, or
     /// a write shows whether the old leader goes on.
     fn elect_node(&mut self, candidate: usize) -> Played {
         let nodes = self.order_for(candidate);

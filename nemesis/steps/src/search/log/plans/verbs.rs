@@ -79,7 +79,7 @@ pub(super) enum Verb {
     /// A client sends an update with an unknown outcome to the actor again. With `Retry`, that call ends, and is audited.
     Repeat,
     Retry,
-    /// The actor and the peers have to pass a progress check.
+    /// The actor and the peers have to pass a liveness check.
     Check,
 }
 

@@ -110,7 +110,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Brings peers up to date that have missed a compaction. A repair that does not end gets a progress check at once,
+    /// Brings peers up to date that have missed a compaction. A repair that does not end gets a liveness check at once,
     /// because the next election would hide its stall.
     pub(crate) fn repair(&mut self, leader: usize, peers: &[usize]) -> Played {
         self.update_all(leader, peers)?;

@@ -4,7 +4,7 @@
 //! majority lacks the leader, so that a follower with a wrong state takes over. A check of convergence connects all members instead.
 
 use super::{Round, others};
-use crate::progress::Service;
+use crate::liveness::Service;
 use crate::search::log::execute::{Check, Move, Until};
 use crate::search::{End, Played};
 use crate::stepper::Quorums;

@@ -1,7 +1,7 @@
 //! Lets the time pass that a runtime needs within a step: it sleeps for microseconds to let another thread run, or
 //! spins until the clock moves.
 
-use crate::clock::vdso::stopped::{Expiry, Status, StoppedClock};
+use crate::clock::vdso::virtual_time::{Expiry, Status, VirtualClock};
 use std::io;
 use std::time::{Duration, Instant};
 
@@ -61,7 +61,7 @@ impl Assistance {
     }
 
     /// Returns whether the node is idle. With [`Sleep::Unlikely`], call it only if it [is due](Assistance::is_due).
-    pub fn assist(&mut self, clock: &mut StoppedClock, status: &Status, sleep: Sleep) -> io::Result<bool> {
+    pub fn assist(&mut self, clock: &mut VirtualClock, status: &Status, sleep: Sleep) -> io::Result<bool> {
         let (usage, mut due_ns) = (&status.usage, self.short_wait_ns(status));
         // The node's own reads and short waits can pass the deadline of a timer.
         if usage.deadlines.timer_ns.is_some_and(|ns| ns <= status.now_ns) {

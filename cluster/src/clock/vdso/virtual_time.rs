@@ -1,4 +1,4 @@
-//! The stopped clock of one node: a page with the rate 0, and a tracer that keeps the node's timeouts.
+//! The virtual clock of one node: a page with the rate 0, and a tracer that keeps the node's timeouts.
 //!
 //! A run may stop the clocks without having planned any clock fault. So this clock needs no prepared mounts: its
 //! page is a file in the node's own `/dev/shm`, and its tracer has an abstract socket. Outside the sandbox, the node
@@ -10,7 +10,7 @@ use crate::kernel::trace::Tracing;
 use crate::sandbox::SHARED_MEMORY;
 use crate::tracer::emulation::Emulation;
 use crate::tracer::page::PageWriter;
-pub use crate::tracer::page::{Mark, Seed, Start, StoppedTime, Usage};
+pub use crate::tracer::page::{Mark, Seed, Start, Usage, VirtualTime};
 pub use crate::tracer::sources::Counter;
 pub use crate::tracer::timeouts::Expiry;
 use crate::tracer::{self, Tracer, Translation};
@@ -31,11 +31,11 @@ pub(super) const SCOPE: ClockScope = ClockScope::WallAndMonotonic;
 /// timeouts of a program that polls its clock would end without a request.
 const READ_BUDGET_NS: i128 = 50_000_000;
 
-/// Examines the vDSO, and checks that a traced program sees a stopped clock.
+/// Examines the vDSO, and checks that a traced program sees a virtual clock.
 pub fn prepare() -> Result<Redirection, Error> {
     let redirection = Redirection::new()?.without_getrandom();
-    let time = StoppedTime::now();
-    let trial = StoppedClock::new(
+    let time = VirtualTime::now();
+    let trial = VirtualClock::new(
         "a trial",
         &redirection,
         time,
@@ -69,7 +69,7 @@ pub(super) fn page_path(descriptor: Option<RawFd>) -> String {
     }
 }
 
-/// The state of a stopped clock at one moment.
+/// The state of a virtual clock at one moment.
 #[derive(Debug, Clone, Copy)]
 pub struct Status {
     /// The elapsed time.
@@ -79,23 +79,23 @@ pub struct Status {
 
 /// Dropping the clock kills the programs that use it.
 #[derive(Debug)]
-pub struct StoppedClock {
+pub struct VirtualClock {
     tracer: Tracer,
     page: PageWriter,
-    time: StoppedTime,
+    time: VirtualTime,
     /// Replaces the tracer's filter while the harness watches the saves.
     saves_filter: Option<Arc<[sock_filter]>>,
 }
 
-impl StoppedClock {
+impl VirtualClock {
     pub fn new(
         node: &str,
         redirection: &Redirection,
-        time: StoppedTime,
+        time: VirtualTime,
         counter: Counter,
         in_sandbox: bool,
         translation: Translation,
-    ) -> io::Result<StoppedClock> {
+    ) -> io::Result<VirtualClock> {
         let mut page = create_page(None)?;
         page.stop_at(&time);
         page.limit_reads(READ_BUDGET_NS);
@@ -113,7 +113,7 @@ impl StoppedClock {
             translation,
         )?;
         tracer.tracing.descriptor = descriptor;
-        Ok(StoppedClock {
+        Ok(VirtualClock {
             tracer,
             page,
             time,
@@ -143,7 +143,7 @@ impl StoppedClock {
     }
 
     /// Lets the elapsed time of a node that is down begin at another time.
-    pub fn restart_at(&mut self, time: StoppedTime) {
+    pub fn restart_at(&mut self, time: VirtualTime) {
         self.time = time;
         self.time.advanced_ns = -self.page.usage().spent_ns;
         self.page.stop_at(&self.time);
@@ -190,7 +190,7 @@ impl StoppedClock {
     }
 
     /// The time that the clock shows after this elapsed time.
-    pub fn time_at(&self, elapsed_ns: i128) -> StoppedTime {
+    pub fn time_at(&self, elapsed_ns: i128) -> VirtualTime {
         self.time.shifted(elapsed_ns)
     }
 

@@ -1,7 +1,7 @@
 //! Which nodes have to serve after changes of the membership.
 
 use crate::stepper::{Quorums, Stepper, Stopped};
-use crate::trace::{MemberStep, ProgressCheck, Trace};
+use crate::trace::{LivenessCheck, MemberStep, Trace};
 
 impl Quorums {
     /// Each role with the number of nodes that it needs now. Only a plain majority shrinks with the membership.
@@ -42,7 +42,7 @@ pub(crate) fn has_enough_members(stepper: &dyn Stepper, nodes: &[usize]) -> bool
 
 /// Whether a failed check needed removed nodes that have shut down. A node may shut down once it learns of its removal. A node
 /// that still sends at the end of the check has not shut down.
-pub(super) fn lacks_removed_nodes(stepper: &dyn Stepper, check: &ProgressCheck) -> bool {
+pub(super) fn lacks_removed_nodes(stepper: &dyn Stepper, check: &LivenessCheck) -> bool {
     let trace = stepper.trace();
     let second_half = check.first_step.midpoint(trace.steps.len());
     let sends = |node: usize| {

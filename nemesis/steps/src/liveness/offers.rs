@@ -1,4 +1,4 @@
-//! The calls of a progress check. Only new calls count, because a system need not retransmit for an old call.
+//! The calls of a liveness check. Only new calls count, because a system need not retransmit for an old call.
 //!
 //! A refused call is repeated soon. A call without a response is repeated after a growing time, because a new call may
 //! abort the work on the last call.
@@ -6,7 +6,7 @@
 use std::collections::VecDeque;
 
 use crate::stepper::{Options, Stepper, Stopped, Store};
-use crate::trace::{Action, Call, Operation, Outcome, ProgressCheck, Trace};
+use crate::trace::{Action, Call, LivenessCheck, Operation, Outcome, Trace};
 
 /// Clients retry after each of this many first waits, and then this often in a span.
 const EAGER_WAITS: usize = 6;
@@ -61,7 +61,7 @@ impl Offers {
     pub(super) fn new(
         options: &Options,
         trace: &Trace,
-        check: &ProgressCheck,
+        check: &LivenessCheck,
         update: Option<Operation>,
     ) -> Option<Offers> {
         let among =

@@ -1,6 +1,6 @@
 //! Records which stopped time belongs to which true time, so that the tracers can translate the times of files.
 
-use crate::clock::vdso::stopped::Mark;
+use crate::clock::vdso::virtual_time::Mark;
 use crate::clock_setting::NS;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use std::fs::File;

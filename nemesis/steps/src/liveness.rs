@@ -1,4 +1,4 @@
-//! The progress check: some nodes run without faults while the others stay silent, and have to complete an update.
+//! The liveness check: some nodes run without faults while the others stay silent, and have to complete an update.
 //! A store then has to complete a read too. In a check of *convergence*, each member finally has to catch up.
 //!
 //! The check is fair. Held saves complete first, messages among the nodes arrive before more time passes, timers fire in the order of their
@@ -31,7 +31,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::stepper::{Stepper, Stopped, complete_saves};
-use crate::trace::{Action, Fate, Operation, ProgressCheck, Trace};
+use crate::trace::{Action, Fate, LivenessCheck, Operation, Trace};
 use lag::CatchUp;
 use offers::Offers;
 
@@ -56,7 +56,7 @@ const STEPS_MAX: usize = 20_000;
 const GAVE_UP: &str = "one of its nodes has exited during a held save";
 const FINISHED: &str = "one of its nodes has exited after its decision";
 
-/// The result of a progress check.
+/// The result of a liveness check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Service {
     /// This node completed a call within the first span.
@@ -123,7 +123,7 @@ pub(crate) fn check(
     if trace.has_finding() {
         return Ok(Service::Finding);
     }
-    let check = ProgressCheck {
+    let check = LivenessCheck {
         nodes: nodes.to_vec(),
         first_step: trace.steps.len(),
         span_ms,
@@ -149,7 +149,7 @@ pub(crate) fn check(
             "its nodes are no majority of the members that the cluster may have",
         ));
     }
-    stepper.trace_mut().progress_check = Some(check.clone());
+    stepper.trace_mut().liveness_check = Some(check.clone());
     let mut run = FairRun {
         stepper,
         check,
@@ -208,7 +208,7 @@ pub(crate) fn check(
     }
     // The first span has only ordinary steps, so a wrong answer or a crash in it needs no check to recur.
     let is_needed = run.check.is_stall || ended == Ok(Service::Finding) && run.check.confirms_from.is_some();
-    run.stepper.trace_mut().progress_check = is_needed.then_some(run.check);
+    run.stepper.trace_mut().liveness_check = is_needed.then_some(run.check);
     ended
 }
 
@@ -217,7 +217,7 @@ type Continue = Result<(), Result<Service, Stopped>>;
 
 struct FairRun<'a> {
     stepper: &'a mut dyn Stepper,
-    check: ProgressCheck,
+    check: LivenessCheck,
     offers: Offers,
     /// The nodes, in the order in which their overdue timers fire.
     order: Vec<usize>,
@@ -253,7 +253,7 @@ impl FairRun<'_> {
             return Err(Ok(Service::Undecided("the suspected stall is already known")));
         }
         self.check.confirms_from = Some(self.trace().steps.len());
-        self.stepper.trace_mut().progress_check = Some(self.check.clone());
+        self.stepper.trace_mut().liveness_check = Some(self.check.clone());
         let (mut span_start, mut election_spans) = (first_step, ELECTION_SPANS_TOTAL);
         // A steady leader gets until this time.
         let mut lease_end_ms = JUMP_MS + span_ms;

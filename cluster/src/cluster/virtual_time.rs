@@ -1,11 +1,11 @@
-//! Stopped clocks, for running a cluster one step at a time.
+//! Virtual time, for running a cluster one step at a time.
 //!
 //! A node is named by its position in [`Cluster::nodes`]. All functions block, and panic if there is no such node.
 //!
-//! Read next: `idle` for the end of a step, `clock::stopped` for the clocks.
+//! Read next: `idle` for the end of a step, `clock::virtual_time` for the clocks.
 
 use super::{Cluster, NodeState, Shared};
-use crate::clock::stopped::{self, Clocks, NodeTime};
+use crate::clock::virtual_time::{self, Clocks, NodeTime};
 use crate::error::{Context, Error, failure};
 use crate::process::ThreadTimes;
 use crate::saves::SaveWatcher;
@@ -21,7 +21,7 @@ use std::time::Duration;
 /// Dropping it kills the nodes that are still running. Later starts have clocks that run on from the stopped time,
 /// because the data may contain that time. Only a [reset](Cluster::reset) brings the ordinary clocks back.
 #[derive(Debug)]
-pub struct StoppedClocks {
+pub struct VirtualClocks {
     shared: Arc<Shared>,
     nodes: Vec<NodeTime>,
     counter_patches: Option<Mutex<CounterPatches>>,
@@ -31,8 +31,8 @@ impl Cluster {
     /// Stops the clocks of all nodes at the true time. They keep their time across restarts of a node.
     ///
     /// # Errors
-    /// If a node is not down, the clocks are stopped already, or [`crate::Need::StoppedClocks`] is not met.
-    pub fn stop_clocks(&self) -> Result<StoppedClocks, Error> {
+    /// If a node is not down, the clocks are stopped already, or [`crate::Need::VirtualTime`] is not met.
+    pub fn begin_virtual_time(&self) -> Result<VirtualClocks, Error> {
         let mut slots = Vec::new();
         let mut translations = Vec::new();
         for node in &self.shared.nodes {
@@ -53,10 +53,10 @@ impl Cluster {
             slots.push(slot);
             translations.push((node.name.as_str(), devices.translation.clone()));
         }
-        let redirection =
-            stopped::prepare().map_err(|missing| Error::lacking("stop the clocks of the nodes", missing))?;
+        let redirection = virtual_time::prepare()
+            .map_err(|missing| Error::lacking("stop the clocks of the nodes", missing))?;
 
-        let nodes = stopped::create(
+        let nodes = virtual_time::create(
             translations,
             &redirection,
             self.network().backend().info().needs_sandbox,
@@ -76,7 +76,7 @@ impl Cluster {
         for (mut slot, time) in slots.into_iter().zip(&nodes) {
             *slot = Some(time.clone());
         }
-        Ok(StoppedClocks {
+        Ok(VirtualClocks {
             shared: Arc::clone(&self.shared),
             counter_patches: CounterPatches::new().map(Mutex::new),
             nodes,
@@ -84,7 +84,7 @@ impl Cluster {
     }
 }
 
-impl StoppedClocks {
+impl VirtualClocks {
     /// Begins a round, while all nodes are down and without data. The seed determines the random bytes of each later
     /// start, its addresses and process ID, the monotonic clocks, and the fraction of the second on the wall clocks.
     ///
@@ -101,7 +101,7 @@ impl StoppedClocks {
         })
     }
 
-    /// Where the processor's counter cannot be stopped, makes it an [unserved source](StoppedClocks::unserved_source) for
+    /// Where the processor's counter cannot be stopped, makes it an [unserved source](VirtualClocks::unserved_source) for
     /// the running processes. Call this after each start.
     ///
     /// # Errors
@@ -144,13 +144,13 @@ impl StoppedClocks {
         ))
     }
 
-    /// Like [`StoppedClocks::next_timer`], for the node's *pollers*. In runtimes such as Go's and tokio, these threads
+    /// Like [`VirtualClocks::next_timer`], for the node's *pollers*. In runtimes such as Go's and tokio, these threads
     /// wait for input and for timers at once, and pass both on to other threads.
     pub fn next_poller_timeout(&self, node: usize) -> Option<Duration> {
         self.nodes[node].next_poller_timeout()
     }
 
-    /// Like [`StoppedClocks::fire_timers`], for the node's pollers.
+    /// Like [`VirtualClocks::fire_timers`], for the node's pollers.
     pub fn wake_pollers(&self, node: usize) {
         // An error means that the tracer has died, which the exit of its node reports.
         let _ = self.nodes[node].wake_pollers();
@@ -164,7 +164,7 @@ impl StoppedClocks {
         self.change(|clocks| clocks.advance(by))
     }
 
-    /// Like [`StoppedClocks::advance`], up to some time in the next millisecond.
+    /// Like [`VirtualClocks::advance`], up to some time in the next millisecond.
     pub fn advance_to_next_millisecond(&self) -> bool {
         self.change(Clocks::advance_to_next_millisecond)
     }
@@ -247,7 +247,7 @@ impl StoppedClocks {
     }
 }
 
-impl Drop for StoppedClocks {
+impl Drop for VirtualClocks {
     fn drop(&mut self) {
         // The end of the tracers would kill the nodes too, but as unexpected exits.
         self.shared.kill_all();

@@ -1,11 +1,11 @@
-//! The stopped clocks of all nodes.
+//! The virtual clocks of all nodes.
 //!
 //! While a node is busy, only its own clock moves: each read takes 5 microseconds, and short waits end. Before any
 //! node gets input, [`Clocks::advance`] sets all clocks to the latest time. So no node sees a time that is earlier
 //! than a cause of its input. Nodes that start or wake up together do so in different milliseconds, as programs
 //! that seed a generator from the clock expect.
 //!
-//! Read next: `assistance` for the time within a step, `file_times` for the times of files, `vdso::stopped` for the
+//! Read next: `assistance` for the time within a step, `file_times` for the times of files, `vdso::virtual_time` for the
 //! clock of one node.
 
 mod assistance;
@@ -16,7 +16,7 @@ pub use assistance::Sleep;
 use super::ResumedClock;
 use super::faketime::OVERRIDE;
 use super::vdso::Redirection;
-use super::vdso::stopped::{self, Counter, Expiry, Seed, Start, Status, StoppedClock, StoppedTime};
+use super::vdso::virtual_time::{self, Counter, Expiry, Seed, Start, Status, VirtualClock, VirtualTime};
 use crate::clock_setting::NS;
 use crate::error::Missing;
 use crate::kernel::trace::Tracing;
@@ -58,19 +58,19 @@ pub fn prepare() -> Result<Redirection, Missing> {
         ));
     }
     let fix = "the tracer needs x86-64 or arm64, and a machine that allows ptrace and seccomp";
-    stopped::prepare().map_err(|error| Missing::new(error.to_string(), fix))
+    virtual_time::prepare().map_err(|error| Missing::new(error.to_string(), fix))
 }
 
-/// Creates the stopped clocks of these nodes.
+/// Creates the virtual clocks of these nodes.
 pub fn create(
     nodes: Vec<(&str, Translation)>,
     redirection: &Redirection,
     in_sandbox: bool,
 ) -> io::Result<Vec<NodeTime>> {
-    let (time, counter) = (StoppedTime::now(), Counter::measure());
+    let (time, counter) = (VirtualTime::now(), Counter::measure());
     let nodes = (0..).zip(nodes).map(|(index, (name, translation))| {
         Ok(Node {
-            clock: StoppedClock::new(
+            clock: VirtualClock::new(
                 name,
                 redirection,
                 time.shifted(index * PHASE_NS),
@@ -101,7 +101,7 @@ pub fn create(
     Ok(handles.collect())
 }
 
-/// One node's view of the stopped clocks. Dropping the last view of any node kills the programs of all nodes.
+/// One node's view of the virtual clocks. Dropping the last view of any node kills the programs of all nodes.
 #[derive(Debug, Clone)]
 pub struct NodeTime {
     all: Arc<Mutex<Clocks>>,
@@ -122,7 +122,7 @@ pub struct Clocks {
 
 #[derive(Debug)]
 struct Node {
-    clock: StoppedClock,
+    clock: VirtualClock,
     assistance: Assistance,
     /// The number of starts in this round.
     starts: u64,
@@ -267,16 +267,16 @@ impl NodeTime {
     }
 }
 
-/// The public methods are documented in `StoppedClocks`.
+/// The public methods are documented in `VirtualClocks`.
 impl Clocks {
     pub fn begin_round(&mut self, seed: u64, wall_time_s: Option<u32>) -> io::Result<u32> {
         // By default, the wall clock never goes back. It leads the true time, so that no file
         // from before the round lies in the future.
-        let wall_ns = (self.start_wall_ns + self.latest_ns()).max(StoppedTime::now().start_wall_ns() + NS);
+        let wall_ns = (self.start_wall_ns + self.latest_ns()).max(VirtualTime::now().start_wall_ns() + NS);
         let offset_ms = ChaCha8Rng::seed_from_u64(seed).random_range(0..HOUR_MS);
         let wall_time_s = wall_time_s.map_or(wall_ns / NS + 1, i128::from);
         self.start_wall_ns = wall_time_s * NS + offset_ms * MS % NS;
-        let time = StoppedTime::at(self.start_wall_ns, (HOUR_MS + offset_ms) * MS);
+        let time = VirtualTime::at(self.start_wall_ns, (HOUR_MS + offset_ms) * MS);
         for (index, node) in (0..).zip(&mut self.nodes) {
             node.clock.restart_at(time.shifted(index * PHASE_NS));
             node.starts = 0;

@@ -1,4 +1,4 @@
-//! Reduces the thousands of steps of a failed progress check to the exchanges that repeat in it, each once.
+//! Reduces the thousands of steps of a failed liveness check to the exchanges that repeat in it, each once.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -14,9 +14,9 @@ const SAMPLE_MAX: usize = 14;
 type Signature = (Option<usize>, Option<String>, BTreeSet<(usize, usize, u64)>);
 
 impl Trace {
-    /// The trace for a story: of its progress check and its fills, it has only a sample.
+    /// The trace for a story: of its liveness check and its fills, it has only a sample.
     pub fn sampled(&self) -> Trace {
-        let Some(check) = &self.progress_check else {
+        let Some(check) = &self.liveness_check else {
             return self.without_fillers();
         };
         // By the second half of the first span, the nodes have settled into their routine.
@@ -40,7 +40,7 @@ impl Trace {
             .without_fillers()
     }
 
-    /// The round up to its progress check.
+    /// The round up to its liveness check.
     pub(crate) fn before_check(&self) -> Trace {
         self.with_steps(&Vec::from_iter(0..self.lead_up()))
     }
@@ -88,7 +88,7 @@ impl Trace {
     fn signature(&self, step: usize) -> Signature {
         let received = self.delivered(step).map(|message| &self.messages[message]);
         let is_member = |node: usize| {
-            self.progress_check
+            self.liveness_check
                 .as_ref()
                 .is_some_and(|check| check.nodes.contains(&node))
         };

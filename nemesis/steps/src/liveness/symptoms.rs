@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::content::Content;
-use crate::trace::{ProgressCheck, Symptom, Trace};
+use crate::trace::{LivenessCheck, Symptom, Trace};
 
 /// The symptoms of the stalls that a search has found.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
@@ -18,7 +18,7 @@ impl KnownSymptoms {
         self.0.is_empty()
     }
 
-    /// Adds the symptoms of a trace whose progress check has passed its first span.
+    /// Adds the symptoms of a trace whose liveness check has passed its first span.
     pub(crate) fn add(&mut self, trace: &Trace) {
         self.0.extend(trace.symptom_hashes());
     }
@@ -38,7 +38,7 @@ impl Trace {
 
 /// Each symptom with a hash that ignores nodes and numbers. Output comes first, because it often names the cause.
 fn symptoms(trace: &Trace) -> Vec<(u64, Symptom)> {
-    let Some(check) = &trace.progress_check else {
+    let Some(check) = &trace.liveness_check else {
         return Vec::new();
     };
     symptoms_until(trace, check, check.confirms_from.unwrap_or(trace.steps.len()))
@@ -49,7 +49,7 @@ fn symptoms(trace: &Trace) -> Vec<(u64, Symptom)> {
 pub(crate) fn has_same_symptoms(quick: &Trace, other: &Trace) -> bool {
     let readable = |trace: &Trace| {
         let check = trace
-            .progress_check
+            .liveness_check
             .as_ref()
             .filter(|it| it.is_stall && trace.has_keys())?;
         // A quick check has only half a span.
@@ -70,7 +70,7 @@ pub(crate) fn has_same_symptoms(quick: &Trace, other: &Trace) -> bool {
     both.is_none_or(|(own, other)| 2 * own.intersection(&other).count() >= own.union(&other).count())
 }
 
-fn symptoms_until(trace: &Trace, check: &ProgressCheck, end: usize) -> Vec<(u64, Symptom)> {
+fn symptoms_until(trace: &Trace, check: &LivenessCheck, end: usize) -> Vec<(u64, Symptom)> {
     // By the second half of these steps, the nodes have settled into their routine.
     let steps = check.first_step.midpoint(end)..end;
     let name = |node: usize| trace.nodes[node].clone();
