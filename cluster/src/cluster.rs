@@ -22,6 +22,7 @@ mod hooks;
 mod idle;
 mod launchers;
 mod lifecycle;
+mod loopback_calls;
 mod member;
 mod named_paths;
 mod node;
@@ -47,6 +48,7 @@ pub use hindrance::Hindrance;
 pub use idle::Tick;
 pub use launchers::RunningProgram;
 pub use lifecycle::NodeState;
+pub use loopback_calls::LoopbackCall;
 pub use named_paths::protect_named_paths;
 pub use outcome::{
     EndedBy, Killed, Paused, PowerLost, Resumed, SlowStart, Started, Terminated, UnexpectedExit,
@@ -112,6 +114,7 @@ pub struct ClusterSpec {
 pub struct Cluster {
     shared: Arc<Shared>,
     exits: Mutex<Option<UnboundedReceiver<UnexpectedExit>>>,
+    loopback_calls: Mutex<loopback_calls::LoopbackCalls>,
 }
 
 #[derive(Debug)]
@@ -215,6 +218,7 @@ impl Cluster {
         Ok(Cluster {
             shared,
             exits: Mutex::new(Some(exits)),
+            loopback_calls: Mutex::default(),
         })
     }
 

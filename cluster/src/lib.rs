@@ -58,7 +58,7 @@ pub use access::Access;
 pub use capabilities::{Capabilities, Need};
 pub use clock::{Clock, ClockReading, ClockScope};
 pub use cluster::{
-    Cluster, ClusterSpec, EndedBy, Hindrance, Killed, NodeState, NotPrimary, Paused, PowerLost,
+    Cluster, ClusterSpec, EndedBy, Hindrance, Killed, LoopbackCall, NodeState, NotPrimary, Paused, PowerLost,
     PrimaryAnswer, ReadinessError, Resumed, RunningProgram, SlowStart, StartError, Started, Terminated, Tick,
     UnexpectedExit, VirtualClocks,
 };

@@ -45,6 +45,7 @@ mod pipeline;
 mod ports;
 mod proxy;
 mod queue;
+mod refusals;
 mod remote;
 mod reset;
 mod rules;
@@ -291,6 +292,12 @@ impl Network {
     pub(crate) fn limit(&self) -> Option<String> {
         let (endpoint, limit) = self.router(CLIENT)?.first_limit()?;
         Some(format!("{} {limit}", self.names[endpoint]))
+    }
+
+    /// The closed loopback ports that each endpoint has called since the last call. Empty on a shared localhost, and if the
+    /// backend cannot see such calls.
+    pub(crate) fn take_refused_loopback_calls(&self) -> Vec<(EndpointId, u16)> {
+        self.transport.take_refused_loopback_calls()
     }
 
     /// The address that programs see in place of the real address of a socket.

@@ -18,6 +18,7 @@ mod follower;
 mod hints;
 mod lag;
 mod launcher;
+mod localhost;
 mod members;
 mod missing_rules;
 mod operations;
@@ -275,6 +276,7 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
     report_unlisted_ports(&testbed, report).await;
     let mut missing_rules = MissingRules::default();
     let working_session = check_workloads(target, &mut testbed, report, &mut missing_rules).await?;
+    let lacks_localhost = localhost::check(&testbed, report).await;
     report_spins(&testbed, report).await;
     if target.system.node.primary.is_some() {
         check_primary(&testbed, report).await;
@@ -305,13 +307,15 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
             agreement::check(&lines.take(&testbed.cluster), report);
         }
     }
+    localhost::check(&testbed, report).await;
     testbed.cluster.stop_all().await;
     drop(testbed);
     if let Some(workload) = working.filter(|_| target.nodes.len() > 1 && !has_finished_nodes) {
         check_failover(target, workload, report, &mut missing_rules, dir, site).await?;
     }
     let lines = missing_rules.lines();
-    if !lines.is_empty() {
+    // The responses of programs that cannot reach each other deserve no rules.
+    if !lines.is_empty() && !lacks_localhost {
         report.heading("missing in `answers`");
         lines.iter().for_each(|line| report.note(line));
     }
@@ -446,6 +450,7 @@ async fn check_primary(testbed: &Testbed, report: &mut Report) {
     match testbed.wait_for_primary().await {
         Ok(primary) => report.pass(&format!("{primary} is the primary")),
         Err(reasons) => {
+            localhost::check(testbed, report).await;
             let hint = "check the query in [node.primary], and the response that identifies the primary";
             let evidence = Evidence::default()
                 .text("received", &reasons.join("\n"))
@@ -501,6 +506,9 @@ async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, sit
             true
         }
         _ => {
+            if result.is_err() {
+                localhost::check(&testbed, report).await;
+            }
             testbed.report_start(report, node, "alone is ready", &result);
             result.is_ok()
         }
@@ -515,6 +523,9 @@ async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
     for nodes in testbed.cluster.start_groups() {
         let mut launch = launcher::Launch::new(&testbed.cluster, &nodes[0]);
         let starts = launch.watch(testbed.cluster.start_together(nodes)).await;
+        if starts.iter().any(|(_, start)| start.is_err()) {
+            localhost::check(testbed, report).await;
+        }
         for (node, start) in &starts {
             testbed.report_start(report, node, "is ready", start);
         }
@@ -524,6 +535,7 @@ async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
         launch.report(report);
     }
     if let Err(error) = testbed.cluster.finish_setup().await {
+        localhost::check(testbed, report).await;
         report.fail(&error.to_string(), &Evidence::default());
         return false;
     }

@@ -53,6 +53,7 @@ pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
 pub use finished::{RunFacts, Writer};
 pub use groups::finding_groups;
 pub use notes::Fallback;
+pub use notes::LoopbackCall;
 pub use notes::OperatorNote;
 pub use notes::{MACHINE_LIMIT_NOTE, machine_limit};
 pub use operator::futile_operator_requests;

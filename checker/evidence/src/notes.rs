@@ -95,6 +95,36 @@ impl Fallback {
     }
 }
 
+/// A program has called another node at a loopback address, and the descriptor lacks `localhost = true`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct LoopbackCall {
+    /// The caller and the port, as a sentence without a full stop.
+    pub finding: String,
+    /// The change of the descriptor.
+    pub remedy: String,
+}
+
+impl LoopbackCall {
+    /// The kind of the note.
+    pub const NOTE: &str = "loopback-call";
+
+    /// See the fields.
+    pub fn new(finding: String, remedy: String) -> LoopbackCall {
+        LoopbackCall { finding, remedy }
+    }
+
+    /// The first such call of a run.
+    pub fn of(history: &History) -> Option<LoopbackCall> {
+        LOOPBACK_CALL.all(history).next()
+    }
+}
+
+impl std::fmt::Display for LoopbackCall {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}; {}", self.finding, self.remedy)
+    }
+}
+
 /// The result of comparing the lines of a stepped round, or of the timed part of a run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Comparison {
@@ -213,6 +243,7 @@ kinds! {
     FAULT_NAME: FaultName = FaultName::NOTE;
     FINAL_READS: u64 = history::timeline::FINAL_READS_NOTE;
     FINDING_GROUP: FindingGroup = FindingGroup::NOTE;
+    LOOPBACK_CALL: LoopbackCall = LoopbackCall::NOTE;
     MACHINE_LIMIT: String = MACHINE_LIMIT_NOTE;
     MISFIT: String = steps::MISFIT_NOTE;
     NEXT_SEARCH: NextSearch = NextSearch::NOTE;

@@ -198,7 +198,11 @@ pub fn messages_held(history: &History, has_main_phase: bool) -> Option<Rule> {
         .sufficiency()
         .shortfall()
         .filter(|it| *it == Shortfall::NoMessages)?;
-    let value = report.explain(shortfall);
+    let value = match crate::LoopbackCall::of(history) {
+        Some(_) => "no message between the nodes was seen, because the descriptor lacks `localhost = true`"
+            .to_owned(),
+        None => report.explain(shortfall),
+    };
     Some(if has_main_phase {
         Rule::not_applicable(NAME, value)
     } else {

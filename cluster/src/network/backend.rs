@@ -112,6 +112,11 @@ pub(crate) trait Transport: fmt::Debug + Send + Sync {
         None
     }
 
+    /// See [`super::Network::take_refused_loopback_calls`].
+    fn take_refused_loopback_calls(&self) -> Vec<(EndpointId, u16)> {
+        Vec::new()
+    }
+
     /// Further addresses of the client, if the backend has any.
     fn spare_addresses(&self) -> Option<SpareAddresses> {
         None

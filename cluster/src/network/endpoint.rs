@@ -6,6 +6,7 @@
 
 use super::names::{CLIENT, SpareAddresses};
 use super::netlink;
+use super::refusals::Refusals;
 use crate::error::{Error, failure};
 use crate::kernel::{self, Interface};
 use crate::sandbox::{TUN_DEVICE, bring_up_loopback, diagnose_tun};
@@ -30,6 +31,8 @@ pub struct Endpoint {
     pub namespace: OwnedFd,
     /// The non-blocking TUN device. Reads return packets from the endpoint, and writes deliver packets to it.
     pub device: File,
+    /// `None` if the machine allows no raw sockets.
+    pub refusals: Option<Refusals>,
 }
 
 impl Endpoint {
@@ -72,7 +75,10 @@ impl Endpoint {
             .map_err(failed("add the route to the clients"))?;
         let namespace = File::open("/proc/thread-self/ns/net")
             .map_err(|why| build_error("open the network namespace", name, why))?;
+        let refusals = Refusals::open()
+            .inspect_err(|why| tracing::debug!("calls to closed loopback ports stay unnoticed: {why}"));
         Ok(Endpoint {
+            refusals: refusals.ok(),
             namespace: namespace.into(),
             device,
         })

@@ -63,6 +63,7 @@ pub async fn check(
     }
     let has_leader = primary.is_some() || session.workload.served_by == ServedBy::Primary;
     let (attempt, took) = wait_for_successor(target, testbed, session, &survivors, has_leader).await?;
+    super::localhost::check(testbed, report).await;
     testbed.report_exits(report);
     let kill = if has_leader {
         format!("the kill of {victim}, the primary")

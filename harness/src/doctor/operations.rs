@@ -5,7 +5,7 @@ use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
 use super::session::{Attempt, PAUSE, Probe, Session, Until};
 use super::testbed::{Testbed, log_tail};
-use super::{experiments, lag};
+use super::{experiments, lag, localhost};
 use crate::client::Failure;
 use crate::model_program;
 use anyhow::Result;
@@ -44,7 +44,7 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
     if session.workload.operations.start_nodes() {
         return session.check_start_proposals(testbed, report).await;
     }
-    if !start_programs(session, report).await {
+    if !start_programs(testbed, session, report).await {
         return Ok(Rating::Failed);
     }
     let (key, mut attempts) = run_when_serving(testbed, session, report).await?;
@@ -136,7 +136,8 @@ async fn run_when_serving(
         } else {
             testbed.recovery_timeout
         };
-        if !is_served && first.is_temporary() && !left.is_zero() && !testbed.has_exits() {
+        let lacks_localhost = localhost::check(testbed, report).await;
+        if !is_served && !lacks_localhost && first.is_temporary() && !left.is_zero() && !testbed.has_exits() {
             report.note(&format!(
                 "no node served a request within {}; if the first election takes longer, set failover_ms in the descriptor",
                 format_duration(begin.elapsed())
@@ -201,7 +202,7 @@ async fn check_other_node(
 }
 
 /// Starts the client programs, if the workload has them. Returns whether all are ready.
-async fn start_programs(session: &mut Session, report: &mut Report) -> bool {
+async fn start_programs(testbed: &Testbed, session: &mut Session, report: &mut Report) -> bool {
     if !session.has_programs() {
         return true;
     }
@@ -219,6 +220,7 @@ async fn start_programs(session: &mut Session, report: &mut Report) -> bool {
                 format_duration(start.elapsed())
             )),
             Err(error) => {
+                localhost::check(testbed, report).await;
                 let reason = format!("{error:#}");
                 let evidence = Evidence::default()
                     .text("reason", &reason)
@@ -289,6 +291,7 @@ pub async fn check_outcome(
         format_expected(session, attempt, &expected),
         format_actual(session, attempt)
     );
+    localhost::check(testbed, report).await;
     if session.diagnosis.is_none()
         && let Some(evidence) = lag::stale_read(testbed, session, attempt).await
     {
@@ -360,6 +363,9 @@ pub async fn evidence(
         if !lines.is_empty() && report.is_first(lines.concat()) {
             evidence = evidence.log(&label, &lines);
         }
+    }
+    if localhost::check(testbed, report).await {
+        hints.clear();
     }
     evidence.hints(hints)
 }

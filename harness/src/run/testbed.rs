@@ -5,6 +5,7 @@
 //! `fail_fast` for `--fail-fast`.
 
 mod first_start;
+mod loopback;
 mod main_phase;
 mod stepped_phase;
 
@@ -34,6 +35,7 @@ use evidence::agreement::Comparison;
 use evidence::exceptions::Exception;
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
+use loopback::LoopbackMonitor;
 use nemesis::Journal;
 use results::RunDir;
 use results::observations::Observations;
@@ -65,6 +67,7 @@ pub struct Testbed {
     /// Compares the output of the nodes outside stepped rounds.
     agreement: Option<Arc<AgreementMonitor>>,
     exceptions: Option<Arc<ExceptionMonitor>>,
+    loopback: LoopbackMonitor,
     /// The clients' view of the primary, if the descriptor defines how to query it.
     primary: Option<PrimaryView>,
     /// The clients that subscribe to changes, from the main phase on.
@@ -121,7 +124,9 @@ impl Testbed {
         )?);
         crate::run::setup::site::warn_if_unguarded(site, plan.addressing);
         let controls = Controls::default();
+        let loopback = LoopbackMonitor::new(&cluster, &recorder);
         let mut tasks = vec![
+            tokio::spawn(loopback.clone().run()),
             record_exits(&cluster, &recorder),
             forward(recorder.failed(), controls.stop.clone()),
             forward_interrupt(interrupt.clone(), Arc::clone(&recorder), controls.stop.clone()),
@@ -168,12 +173,18 @@ impl Testbed {
             primary: None,
             agreement: None,
             exceptions: None,
+            loopback,
             subscribers: None,
             meeting_point: None,
         })
     }
 
     async fn start(&mut self, plan: &Plan) -> Result<()> {
+        let started = self.start_nodes_and_clients(plan).await;
+        self.with_loopback_call(started).await
+    }
+
+    async fn start_nodes_and_clients(&mut self, plan: &Plan) -> Result<()> {
         // A probe for the primary would be an input that no step records.
         if plan.stepping.is_some() {
             return self.start_before_steps(plan).await;
@@ -314,6 +325,7 @@ impl Testbed {
 
     /// Looks for gaps in the descriptor that kept faults from taking effect.
     pub async fn observe(&self, plan: &Plan) -> Observations {
+        self.loopback.check(true).await;
         if let Some(file) = self.cluster.separately_changed_file() {
             log::println_always(&format!(
                 "note: several nodes have changed {}, but each has its own copy; to share the file, keep it in a directory",

@@ -132,6 +132,14 @@ impl Router {
             None => self.find_on_localhost(protocol, port),
         };
         let may_be_outside = receiver.is_none() && !self.shares_localhost() && !self.routes.is_listed(port);
+        // A port that only one node lists is reachable on loopback, as soon as that node has opened it.
+        if found.is_none()
+            && ip.is_loopback()
+            && !self.shares_localhost()
+            && self.routes.owner(port).is_none()
+        {
+            lock(&self.routes.refused).insert((self.endpoint, address.port()));
+        }
         match found {
             Some((to, target)) => self.enter(Route {
                 protocol,

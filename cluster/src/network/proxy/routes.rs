@@ -45,6 +45,8 @@ pub struct Routes {
     pub is_held: AtomicBool,
     /// The first attempt to reach a program outside the network, while messages were held.
     pub escape: Mutex<Option<(EndpointId, SocketAddrV4)>>,
+    /// The closed loopback ports that endpoints have called, as programs see them.
+    pub refused: Mutex<BTreeSet<(EndpointId, u16)>>,
     /// The first limit that a program has met.
     pub limit: OnceLock<(EndpointId, Limit)>,
     /// Refuses the datagrams without a receiver.
@@ -104,6 +106,7 @@ impl Routes {
             entrances: Mutex::new(entrances),
             is_held: AtomicBool::new(false),
             escape: Mutex::default(),
+            refused: Mutex::default(),
             limit: OnceLock::new(),
             moved_ports: Mutex::default(),
             sink,

@@ -99,6 +99,10 @@ impl Transport for ProxyTransport {
         *lock(&self.routes.escape)
     }
 
+    fn take_refused_loopback_calls(&self) -> Vec<(EndpointId, u16)> {
+        Vec::from_iter(std::mem::take(&mut *lock(&self.routes.refused)))
+    }
+
     fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error> {
         self.worker.install(rules, rule)
     }

@@ -7,6 +7,7 @@ use crate::network::endpoint::{Endpoint, INTERFACE};
 use crate::network::localhost::PortOwners;
 use crate::network::names::{CLIENT, SpareAddresses, address};
 use crate::network::ports::Ports;
+use crate::network::refusals::Refusals;
 use crate::network::rules::{RuleId, Rules};
 use crate::network::worker::{Command, Worker};
 use crate::network::{EndpointId, LinkRule};
@@ -32,6 +33,7 @@ pub struct SwitchTransport {
     namespaces: Vec<Arc<OwnedFd>>,
     worker: Worker,
     shares_localhost: bool,
+    refusals: Vec<(EndpointId, Refusals)>,
 }
 
 impl SwitchTransport {
@@ -47,8 +49,13 @@ impl SwitchTransport {
             ));
         }
         let nodes = &names[..names.len() - 1];
-        let endpoints = build_endpoints(nodes, localhost.as_ref())?.into_iter();
+        let mut endpoints = build_endpoints(nodes, localhost.as_ref())?;
+        let refusals = (endpoints.iter_mut().enumerate())
+            .filter_map(|(id, endpoint)| Some((id, endpoint.refusals.take()?)))
+            .filter(|_| localhost.is_none())
+            .collect();
         let (namespaces, devices) = endpoints
+            .into_iter()
             .map(|endpoint| (Arc::new(endpoint.namespace), endpoint.device))
             .unzip();
         let addresses = (0..names.len())
@@ -61,6 +68,7 @@ impl SwitchTransport {
             namespaces,
             worker,
             shares_localhost,
+            refusals,
         })
     }
 }
@@ -76,6 +84,14 @@ impl Transport for SwitchTransport {
         } else {
             address(endpoint, self.namespaces.len() - 1)
         }
+    }
+
+    fn take_refused_loopback_calls(&self) -> Vec<(EndpointId, u16)> {
+        let mut calls = Vec::new();
+        for (endpoint, refusals) in &self.refusals {
+            calls.extend(refusals.take().into_iter().map(|port| (*endpoint, port)));
+        }
+        calls
     }
 
     fn spare_addresses(&self) -> Option<SpareAddresses> {

@@ -36,6 +36,7 @@ impl Session {
         });
         let mut rating = Rating::Passed;
         let outcomes = join_all(proposals).await;
+        super::super::localhost::check(testbed, report).await;
         for (node, (value, result)) in self.nodes.iter().zip(&outcomes) {
             let line = format!("{} propose {value} as an argument of {node}", self.workload.name);
             if let Some(result) = result {

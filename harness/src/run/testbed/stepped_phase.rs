@@ -102,7 +102,8 @@ impl Testbed {
             progress: &self.progress,
             stop: self.controls.stop.subscribe(),
         };
-        let result = tokio::task::block_in_place(|| rounds.run(&mut self.clients, workers))?;
+        let result = tokio::task::block_in_place(|| rounds.run(&mut self.clients, workers));
+        let result = self.with_loopback_call(result).await?;
         self.meeting_point = result.meeting_point;
         let is_over = result.ends_run || !plan.has_main_phase() || *self.controls.stop.borrow();
         if is_over {

@@ -3,6 +3,7 @@
 //! Read next: `wrong` for the mistakes that it reports.
 
 mod hints;
+mod localhost;
 mod wrong;
 
 use crate::place::{GO_CACHE, Place, err, isolated_nodes, out, processes_of, two_at_a_time};
@@ -46,6 +47,27 @@ fn descriptor(place: &Place, bug: &str) -> String {
         ),
     ];
     place.write("system.toml", &parts.concat())
+}
+
+/// The descriptor of two nodes of `forwarding.py`, which call the first one at `host`.
+fn forwarding(host: &str, habit: &str) -> String {
+    format!(
+        r#"name = 'forwarding'
+description = 'registers on the first node'
+nodes = 2
+[node]
+command = ['python3', '-S', '{{dir}}/forwarding.py', '{{index}}', '{{data}}', '{host}', '{habit}']
+ports = ['500{{index}}']
+ready.log = 'ready'
+[workload.register]
+[workload.register.write]
+send = "SET {{key}} {{value}}\n"
+answers = [{{ match = 'OK', outcome = 'ok' }}]
+[workload.register.read]
+send = "GET {{key}}\n"
+answers = [{{ match = 'VALUE (\d+)', outcome = 'ok' }}, {{ match = 'NONE', outcome = 'ok', empty = true }}]
+"#
+    )
 }
 
 /// The descriptor of the correct server with one text replaced.

@@ -1,0 +1,96 @@
+//! A program that calls another node on localhost gets `localhost = true` as its first advice.
+
+use super::{doctor, forwarding};
+use crate::place::{Place, err, out, two_at_a_time};
+use test_support::{NAMESPACES, PYTHON, require};
+
+const KEY: &str = "add `localhost = true` to [node]";
+const SEARCH: &str = "--steps only --round-limit 2 --nemesis partition --no-shrink";
+
+fn words_of_test(place: &Place, arguments: &str) -> String {
+    let output = place.run(&Vec::from_iter(format!("test {arguments}").split(' ')));
+    Vec::from_iter((err(&output) + &out(&output)).split_whitespace()).join(" ")
+}
+
+/// Returns the first hint.
+#[track_caller]
+fn assert_doctor_names_key(place: &Place, descriptor: &str, network: &str) -> String {
+    let options = ["--network", network, "--recovery-time", "200ms"];
+    let text = out(&doctor(place, descriptor, &options));
+    let (before, after) = text.split_once("    hint ").expect(&text);
+    let hint = after.lines().next().unwrap();
+    assert!(hint.contains(KEY), "{text}");
+    assert!(
+        !before.contains("failover_ms") && !text.contains("empty = true"),
+        "{text}"
+    );
+    hint.to_owned()
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_node_that_calls_its_peer_on_localhost_is_searched_after_the_advice() {
+    require(&[NAMESPACES, PYTHON]);
+    two_at_a_time([("switch", "udp-peers"), ("proxy", "")], |(network, habit)| {
+        let place = Place::new();
+        let wrong = forwarding("localhost", habit);
+        let path = place.write("system.toml", &wrong);
+        place.write("forwarding.py", include_str!("forwarding.py"));
+        let hint = assert_doctor_names_key(&place, &path, network);
+        let arguments = format!("{path} --network {network} {SEARCH}");
+        let text = words_of_test(&place, &arguments);
+        assert!(text.contains(KEY) && !text.contains("Unix sockets"), "{text}");
+
+        let key = hint.split('`').nth(1).unwrap();
+        let port = hint.rsplit(' ').next().unwrap();
+        let right = wrong
+            .replace("ports = [", &format!("{key}\nports = ["))
+            .replace("'500{index}'", &format!("'500{{index}}', {port}"));
+        place.write("system.toml", &right);
+        let text = words_of_test(&place, &arguments);
+        assert!(!text.contains(KEY), "{text}");
+        assert!(
+            place.results()["search"]["rounds_with_messages"].as_u64() > Some(0),
+            "{text}"
+        );
+    });
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_failed_start_a_command_and_a_hook_get_the_key_too() {
+    require(&[NAMESPACES, PYTHON]);
+    let call = r#"['bash', '-c', 'exec 3<>/dev/tcp/127.0.0.1/{port}']"#;
+    let correct = forwarding("{first}", "");
+    let cases = [
+        forwarding("127.0.0.2", "needs-first").replace(
+            "ports = ['500{index}']",
+            "ports = ['500{index}', '600{index}']\nready.timeout_ms = 4000",
+        ),
+        correct.replace(r#"send = "GET {key}\n""#, &format!("command = {call}")),
+        format!("{correct}\n[[node.hook]]\non = 'setup'\ncommand = {call}"),
+    ];
+    two_at_a_time(cases, |descriptor| {
+        let place = Place::new();
+        place.write("forwarding.py", include_str!("forwarding.py"));
+        let path = place.write("system.toml", &descriptor);
+        assert_doctor_names_key(&place, &path, "switch");
+        let options = "--network switch --nemesis none --op-limit 10 --recovery-time 200ms";
+        let text = words_of_test(&place, &format!("{path} {options}"));
+        assert!(text.contains(KEY), "{text}");
+    });
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn calls_to_own_ports_and_to_absent_services_need_no_key() {
+    require(&[NAMESPACES, PYTHON]);
+    two_at_a_time(["switch", "proxy"], |network| {
+        let place = Place::new();
+        place.write("forwarding.py", include_str!("forwarding.py"));
+        let path = place.write("system.toml", &forwarding("{first}", "probes"));
+        let options = "--nemesis none --op-limit 10 --evidence off --client-timeout 20s";
+        let text = place.expect_words(0, &format!("test {path} --network {network} {options}"));
+        assert!(!text.contains(KEY), "{text}");
+    });
+}
