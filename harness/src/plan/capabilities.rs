@@ -149,7 +149,11 @@ impl Plan {
             require(Need::EmptyCluster, &subject, "add {key} to the requests")?;
         }
         if self.mode == Mode::Rounds {
-            require(Need::Reset, "a run of rounds", "add --no-rounds")?;
+            require(
+                Need::Reset,
+                "a run of rounds",
+                "add --no-rounds, which tests without resets",
+            )?;
         }
         if NEEDS_NEW_CLUSTER.contains(&self.kind.name) {
             let subject = format!(

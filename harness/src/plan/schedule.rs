@@ -104,7 +104,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
         .find(|it| mode == Mode::Rounds && it.has_crash_points())
     {
         bail!(
-            "fault {} of the schedule has crash points, which do not fit into a round; remove it, or use --no-rounds",
+            "fault {} of the schedule has crash points, which do not fit into a round; remove it, or use --no-rounds, which tests without resets",
             planned.id
         );
     }

@@ -72,6 +72,11 @@ impl AdviceRow {
         }
     }
 
+    fn without_steps(finding: impl Into<String>) -> AdviceRow {
+        let remedy = "--steps off (the run then has only timed faults, which miss most bugs that need a rare order of messages)";
+        AdviceRow::new("stepping", finding, remedy)
+    }
+
     /// The advice for the failed rules that count, which are ordered from causes to effects.
     pub(super) fn all(
         results: &Results,
@@ -197,7 +202,7 @@ impl Run<'_> {
                 operations::for_missing_functions(self)
             }
             table::ROUNDS_DECIDED | table::STEPPED_ROUNDS_DECIDED => operations::for_rounds(self, rule),
-            table::STEPPED_MESSAGES_HELD => Some(AdviceRow::new("stepping", "", "--steps off")),
+            table::STEPPED_MESSAGES_HELD => Some(AdviceRow::without_steps("")),
             table::LINES_COMPARED => Some(AdviceRow::new(
                 "agreement-pattern",
                 "",

@@ -45,7 +45,7 @@ pub fn enter(
         Some(Ok(Side::Outside { exit_code })) => exit::of_sandbox(exit_code, killed),
         Some(Err(error)) => {
             return Err(anyhow!(
-                "{}; see `harness doctor`, or use --network proxy",
+                "{}; see `harness doctor`, or use --network proxy, which has fewer kinds of fault",
                 error_text(&error.into())
             ));
         }

@@ -2,6 +2,7 @@
 
 use super::causes::{Cause, Dominant, Miss};
 use super::options::Flag;
+use super::suggestion::leaves_outcome_open;
 use super::{AdviceRow, Run, faults, load, responses, stalls};
 use evidence::table;
 use history::functions::{self, Effect};
@@ -29,7 +30,7 @@ pub fn for_errors(run: &Run<'_>, dominant: &Dominant<'_>) -> AdviceRow {
     rules.flatten().or_else(of_faults).unwrap_or_else(|| {
         let remedy = match dominant.cause {
             Cause::TimedOut => return stalls::logs(dominant.finding(run)),
-            Cause::Reported if is_unknown => {
+            Cause::Reported if is_unknown && !leaves_outcome_open(&dominant.error()) => {
                 "the outcome fail for this error, only if it guarantees that the operation has no effect, \
                  now or later; otherwise the logs in nodes/ of the run"
                     .to_owned()
@@ -66,7 +67,7 @@ pub fn for_missing_functions(run: &Run<'_>) -> Option<AdviceRow> {
             .nemesis(|_| false)
             .filter(|_| run.coverage.calm.total() < run.coverage.main.total());
         let calmer = calmer.map_or(String::new(), |flag| {
-            format!(", or else {flag} to rule out the faults")
+            format!(", or else, to rule out the faults, {flag}")
         });
         let finding = format!(
             "{} After the main phase, such operations succeeded.",
@@ -93,7 +94,7 @@ pub fn for_rounds(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
     }
     let dominant = run.dominant(|_| true)?;
     if rule == table::STEPPED_ROUNDS_DECIDED && dominant.cause == Cause::TimedOut {
-        return Some(AdviceRow::new("stepping", dominant.finding(run), "--steps off"));
+        return Some(AdviceRow::without_steps(dominant.finding(run)));
     }
     let advice = in_descriptor_or_load(run, &dominant);
     if dominant.cause == Cause::TimedOut {
@@ -123,7 +124,7 @@ pub fn for_unread_writes(run: &Run<'_>) -> Option<AdviceRow> {
         {
             in_descriptor_or_load(run, &dominant)
         }
-        _ => Some(AdviceRow::new("stepping", "", "--steps off")),
+        _ => Some(AdviceRow::without_steps("")),
     }
 }
 

@@ -3,7 +3,7 @@
 use super::EditRow;
 use super::suggestion::table;
 use crate::document::run_info::RunInfo;
-use crate::text::{command, visible};
+use crate::text::{command, listed, visible};
 use history::History;
 
 /// Flags of `harness test` that `harness doctor` needs to check the same system.
@@ -113,7 +113,8 @@ impl Options<'_> {
         ])
     }
 
-    /// `--nemesis` with the kinds of this run that `is_kept` accepts, in their forms. `None` if nothing changes.
+    /// `--nemesis` with the kinds of this run that `is_kept` accepts, in their forms, and what that run no longer tests.
+    /// `None` if nothing changes.
     pub fn nemesis(&self, is_kept: impl Fn(&str) -> bool) -> Option<String> {
         let kinds = &self.info.nemesis;
         if !self.has_effect(Flag::NEMESIS) || kinds.iter().all(|kind| is_kept(kind)) {
@@ -131,9 +132,21 @@ impl Options<'_> {
             visible(package.unwrap_or(kind), 100)
         };
         let kept = Vec::from_iter(kinds.iter().filter(|kind| is_kept(kind)).map(with_forms)).join(",");
+        let dropped = kinds.iter().filter(|kind| !is_kept(kind));
+        let mut lost = Vec::from_iter(dropped.map(|kind| format!("`{}`", visible(kind, 40))));
+        // By default, stepped rounds need random faults, and with keys they need partitions.
+        let loses_partitions = kinds.iter().any(|kind| kind == "partition" && !is_kept(kind));
+        let is_default = self.info.text("steps").is_none_or(|it| it == "auto");
+        if self.history.setup.first_stepped_key.is_some()
+            && is_default
+            && (kept.is_empty() || loses_partitions && !self.history.setup.rounds)
+        {
+            lost.push("stepped rounds".to_owned());
+        }
         Some(format!(
-            "--nemesis {}",
-            if kept.is_empty() { "none" } else { &kept }
+            "--nemesis {} (the run then lacks {})",
+            if kept.is_empty() { "none" } else { &kept },
+            listed(&lost, "and")
         ))
     }
 

@@ -3,6 +3,7 @@
 use super::causes::{Cause, Dominant};
 use super::operations::{for_errors, in_descriptor_or_load};
 use super::options::{Flag, round_up};
+use super::suggestion::is_transport_error;
 use super::{AdviceRow, EditRow, Run};
 use crate::text::{names, seconds, took, visible};
 use evidence::table;
@@ -128,13 +129,14 @@ fn only_primary_serves(run: &Run<'_>) -> Option<AdviceRow> {
     }
     let healed_ns = phase_start_ns(run.history, Phase::Recover)?;
     let dominant = run.dominant(|operation| operation.start_ns >= healed_ns)?;
-    if !matches!(dominant.cause, Cause::Reported | Cause::Unmatched) {
+    if !matches!(dominant.cause, Cause::Reported | Cause::Unmatched) || is_transport_error(&dominant.error())
+    {
         return None;
     }
     let edit = run.options.edit(
         run.options.table(None),
         "served_by = \"primary\"".to_owned(),
-        "if the other nodes refuse requests by design",
+        "if the other nodes refuse requests by design; the run then no longer checks that they recover",
     )?;
     Some(with_edit(
         "only-primary-serves",

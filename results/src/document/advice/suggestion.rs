@@ -7,7 +7,7 @@ mod meaning;
 #[cfg(test)]
 mod tests;
 
-pub use meaning::{Meaning, is_not_leader};
+pub use meaning::{Meaning, is_not_leader, is_transport_error, leaves_outcome_open};
 
 use crate::text::visible;
 use serde_json::Value;
@@ -187,6 +187,16 @@ impl Response {
     pub fn suggest(&self, request: &Request<'_>) -> Option<Suggestion> {
         let is_open = request.expectation == Expectation::Unknown;
         let meaning = match request.excluded_by {
+            _ if is_transport_error(self.text()) => {
+                // Only a client program's own error shows that no node was reached; a node may have forwarded the request.
+                let is_unsent = matches!(self, Response::Exit(..)) && meaning::is_not_connected(self.text());
+                match (is_open, is_unsent) {
+                    // A rule would hide that the request has never worked.
+                    (false, _) => return None,
+                    (true, true) => Meaning::Error,
+                    (true, false) => Meaning::Pending,
+                }
+            }
             Some(_) if request.expectation == Expectation::Empty => Meaning::NotFound,
             Some(_) => Meaning::Error,
             None => match (self.meaning(), self) {

@@ -288,3 +288,20 @@ fn a_function_without_a_success_is_not_said_to_have_succeeded_later() {
     });
     assert_eq!(finding, "2 of 3 operations timed out.");
 }
+
+#[test]
+fn advice_for_fewer_faults_names_the_loss() {
+    let remedy = with_run(&WORKING, &["partition", "kill"], &json!({}), None, |run| {
+        run.options.nemesis(|kind| kind == "kill").unwrap()
+    });
+    assert_eq!(remedy, "--nemesis kill (the run then lacks `partition`)");
+}
+
+#[test]
+fn a_broken_connection_is_not_offered_as_a_failure() {
+    for (error, is_offered) in [("busy", true), ("read: connection reset by peer", false)] {
+        let calls = [WORKING, [("write", 2, error), ("read", 0, error)]].concat();
+        let text = advice_with_cause(&calls, &[], &json!({}), Some(Cause::Reported));
+        assert_eq!(text.contains("the outcome fail"), is_offered, "{text}");
+    }
+}

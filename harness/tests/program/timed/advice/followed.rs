@@ -67,6 +67,7 @@ const SLOW: &[Case] = &[
     case("wrong pointer", "", &[("/value", "/vlaue")], "", "harness doctor"),
     case("wrong port", "", &[("{ip}:7000", "{ip}:7001")], "", "harness doctor"),
     case("overload", "serial", &[], "--concurrency 150 --rate 5000 --client-timeout 1s --time-limit 5", "a second succeeded"),
+    case("no messages", "", &[REDIRECTS_FAIL, SERVED_BY], "--node-count 2 --steps only --time-limit 3", "--steps off (the run then has only timed faults"),
     case("rare faults", "", &[], "--nemesis pause,kill,terminate --nemesis-interval 10m --time-limit 5", "--nemesis-interval"),
     case("only the leader serves", "", &[REDIRECTS_FAIL], "--node-count 3 --nemesis pause:one --time-limit 5", "served_by"),
     case("slow failover", "slow-election", &[REDIRECTS_FAIL, SERVED_BY, ("[node]\n", "failover_ms = 1000\n[node]\n")], "--node-count 3 --nemesis kill:all --nemesis-interval fixed:9s --time-limit 30 --recovery-time 10", "failover_ms"),

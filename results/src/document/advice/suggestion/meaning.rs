@@ -25,6 +25,38 @@ const NOT_FOUND: [&str; 5] = ["not found", "not_found", "notfound", "no such", "
 /// Whole responses that stand for an empty object.
 const NOTHING: [&str; 6] = ["nothing", "none", "null", "nil", "empty", "undecided"];
 const TIMEOUT: [&str; 4] = ["timeout", "timed out", "deadline", "leadership lost"];
+/// Errors of a client that has reached no node, so that its request had no effect.
+const NOT_CONNECTED: [&str; 12] = [
+    "connection refused",
+    "connectionrefused",
+    "econnrefused",
+    "failed to connect",
+    "could not connect",
+    "unable to connect",
+    "cannot connect",
+    "no route to host",
+    "network is unreachable",
+    "no such host",
+    "could not resolve",
+    "name or service not known",
+];
+/// Errors of a connection that has ended, perhaps after the request had its effect.
+const DISCONNECTED: [&str; 9] = [
+    "connection reset",
+    "connectionreset",
+    "econnreset",
+    "connection closed",
+    "connection aborted",
+    "closed connection",
+    "broken pipe",
+    "unexpected eof",
+    "empty reply from server",
+];
+/// Errors of a client program itself. With its status 22, curl passes on the status of a response.
+static CLIENT_FAILURE: LazyLock<Regex> = LazyLock::new(|| {
+    let forms = r"command not found|\bsh: (\d+: )?\S+: not found|curl: \((\d|[^2]\d|2[^2])\)|Traceback \(most recent|Exception in thread";
+    Regex::new(forms).expect("the pattern is valid")
+});
 const ERROR: [&str; 10] = [
     "err",
     "fail",
@@ -66,7 +98,7 @@ pub enum Meaning {
     Success,
     /// The object is empty, or the path is wrong.
     NotFound,
-    /// The request may still take effect, for example because the node gave up waiting.
+    /// The request may still take effect, for example because the node gave up waiting, or a connection has failed.
     Pending,
     /// The node has refused the request.
     Error,
@@ -83,9 +115,31 @@ pub fn is_not_leader(text: &str) -> bool {
     find(text, &NOT_LEADER).is_some()
 }
 
+/// Whether a text reports that a connection or a client program has failed. Such a text says nothing about the object.
+pub fn is_transport_error(text: &str) -> bool {
+    find(text, &NOT_CONNECTED)
+        .or_else(|| find(text, &DISCONNECTED))
+        .is_some()
+        || CLIENT_FAILURE.is_match(text)
+}
+
+/// Whether a text reports that no connection was made.
+pub(super) fn is_not_connected(text: &str) -> bool {
+    find(text, &NOT_CONNECTED).is_some() && !leaves_outcome_open(text)
+}
+
+/// Whether a text reports a timeout or a broken connection, after which the request may still take effect.
+pub fn leaves_outcome_open(text: &str) -> bool {
+    find(text, &TIMEOUT)
+        .or_else(|| find(text, &DISCONNECTED))
+        .is_some()
+}
+
 /// The words that set an error apart from the other errors with the same status.
 pub(super) fn telling_words(text: &str) -> Option<&'static str> {
     find(text, &TIMEOUT)
+        .or_else(|| find(text, &DISCONNECTED))
+        .or_else(|| find(text, &NOT_CONNECTED))
         .or_else(|| find(text, &NOT_LEADER))
         .or_else(|| find(text, &NOT_FOUND))
 }
@@ -107,9 +161,23 @@ fn of_words(text: &str) -> Meaning {
 impl Response {
     /// Guesses the meaning from the status and the text.
     pub fn meaning(&self) -> Meaning {
+        if is_transport_error(self.text()) {
+            return Meaning::Pending;
+        }
         match self.words_against_success() {
             Some(_) => Meaning::Pending,
             None => self.apparent_meaning(),
+        }
+    }
+
+    pub(super) fn text(&self) -> &str {
+        match self {
+            Response::Http(_, text)
+            | Response::Grpc(_, text)
+            | Response::Exit(_, text)
+            | Response::Reply(text)
+            | Response::Text(text) => text,
+            Response::Rows(_) => "",
         }
     }
 

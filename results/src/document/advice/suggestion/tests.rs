@@ -184,3 +184,37 @@ fn a_field_that_reports_no_error_is_no_sign_of_an_error() {
         assert_eq!(Response::Text(text.to_owned()).meaning(), meaning, "{text}");
     }
 }
+
+#[test]
+fn a_transport_error_is_never_a_result() {
+    let expectations = [
+        Expectation::Empty,
+        Expectation::Success(None),
+        Expectation::Failure,
+    ];
+    for (summary, body, is_unsent) in [
+        (
+            "exit status 1",
+            "ConnectionRefusedError: [Errno 111] Connection refused",
+            true,
+        ),
+        ("exit status 0", "dial tcp: lookup n1: no such host", true),
+        ("exit status 1", "read: connection reset by peer", false),
+        ("exit status 127", "sh: 1: client: not found", false),
+        ("status 404", "connect ECONNREFUSED 127.0.0.1:8002", false),
+        ("the response `Broken pipe 32`", "", false),
+    ] {
+        let response = response(summary, body);
+        assert_eq!(response.meaning(), Meaning::Pending, "{body}");
+        for expectation in expectations.clone() {
+            let request = Request {
+                expectation,
+                ..request("read")
+            };
+            assert_eq!(response.suggest(&request), None, "{body}");
+        }
+        assert!(!response.suggest(&request("read")).unwrap().is_ok, "{body}");
+        let for_write = response.suggest(&request("write"));
+        assert_eq!(for_write.map(|it| it.is_ok), is_unsent.then_some(false), "{body}");
+    }
+}
