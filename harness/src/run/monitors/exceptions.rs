@@ -20,7 +20,13 @@ const LATEST_MAX: usize = 16;
 /// Further exceptions of a node share one entry.
 const DISTINCT_MAX: usize = 20;
 /// What a trace contains if a logger has put it into a JSON string.
-const ESCAPED_TRACES: [&str; 4] = [r"call last):\n", r"\n\tat ", r"\n    at ", r"[running]:\n"];
+const ESCAPED_TRACES: [&str; 5] = [
+    r"locked to thread]:\n",
+    r"call last):\n",
+    r"\n\tat ",
+    r"\n    at ",
+    r"[running]:\n",
+];
 
 pub struct ExceptionMonitor {
     nodes: Vec<Mutex<NodeOutput>>,

@@ -3,8 +3,9 @@
 //! | format | exception | place in the code |
 //! |---|---|---|
 //! | Python | the line after the frames of `Traceback …` | the last `File "…", line N` |
+//! | Python's rich | the line after the box with the title `Traceback …` | the last `file.py:N in f` |
 //! | Java, Node.js, .NET | the line with a class before the first frame | the first `at …` |
-//! | Go | the line before `goroutine N [running]:` | the first `file.go:N` after `panic(` |
+//! | Go | the line before `goroutine N [running…]:` | the first `file.go:N` after `panic(` |
 //! | Rust | `panicked at PLACE:` and the next line | in the same line |
 //! | Ruby | `PLACE:in 'f': message (Class)` | in the same line |
 //! | C, C++ | the line before the first frame | the first frame, `#0 …` or `program(f+0x1)[0x2]` |
@@ -41,6 +42,9 @@ pub struct StackTrace {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Format {
     Python,
+    /// Within the box of the library rich, and after its end.
+    Rich,
+    AfterRich,
     At,
     Go,
     Rust,
@@ -89,7 +93,7 @@ impl TraceReader {
             return Some(Event::Trace(trace));
         }
         let (is_part, is_last) = match &mut self.open {
-            Some((format, trace)) => extend(*format, trace, line),
+            Some((format, trace)) => extend(format, trace, line),
             None => (false, false),
         };
         self.gap = if is_part { 0 } else { self.gap + 1 };
@@ -141,7 +145,9 @@ impl TraceReader {
     /// The trace whose end has not been seen, if it names its exception.
     pub fn end(&mut self) -> Option<StackTrace> {
         let (_, trace) = self.open.take_if(|(format, trace)| {
-            *format != Format::Python || !trace.class.is_empty() || self.gap > GAP_LINES_MAX
+            ![Format::Python, Format::Rich, Format::AfterRich].contains(format)
+                || !trace.class.is_empty()
+                || self.gap > GAP_LINES_MAX
         })?;
         (!trace.class.is_empty() && !trace.frame.is_empty()).then(|| StackTrace {
             class: visible(&trace.class, TEXT_CHARS_MAX),
@@ -160,6 +166,8 @@ impl TraceReader {
         let mut earlier = self.earlier.iter().rev().map(String::as_str);
         if text.contains("Traceback (most recent call last):") {
             Some((Format::Python, StackTrace::default()))
+        } else if text.contains("─ Traceback (most recent call last) ─") {
+            Some((Format::Rich, StackTrace::default()))
         } else if let Some((_, rest)) = text
             .split_once("' panicked at ")
             .or(text.split_once(") panicked at "))
@@ -172,7 +180,7 @@ impl TraceReader {
                     (Format::Rust, trace("panic", &format!("panic: {message}"), place))
                 }
             })
-        } else if text.ends_with("[running]:") {
+        } else if text.ends_with("]:") && (text.contains("[running]") || text.contains("[running, ")) {
             let (before, _) = text.rsplit_once("goroutine ")?;
             let mut lines = [before.trim()]
                 .into_iter()
@@ -202,7 +210,7 @@ impl TraceReader {
 }
 
 /// Adds a line to an open trace. Returns whether the line is part of the trace, and whether it is the last part.
-fn extend(format: Format, trace: &mut StackTrace, line: &str) -> (bool, bool) {
+fn extend(format: &mut Format, trace: &mut StackTrace, line: &str) -> (bool, bool) {
     let text = line.trim();
     let mut add_frame = |frame: &str, is_outermost_first: bool| {
         let is_better = if is_outermost_first {
@@ -227,6 +235,21 @@ fn extend(format: Format, trace: &mut StackTrace, line: &str) -> (bool, bool) {
                 (in_group.starts_with(' '), false)
             }
         }
+        Format::Rich if text.starts_with(['╰', '└']) => {
+            *format = Format::AfterRich;
+            (true, false)
+        }
+        Format::Rich => match text.strip_prefix("│ ").map(|it| it.trim_end_matches([' ', '│'])) {
+            Some(inner) if is_rich_frame(inner) => add_frame(inner.trim_end_matches(" in"), true),
+            inner => (inner.is_some(), false),
+        },
+        Format::AfterRich => match class_at_start(text) {
+            Some(class) => {
+                (trace.class, trace.text) = (class.to_owned(), text.to_owned());
+                (true, true)
+            }
+            None => (false, false),
+        },
         Format::At if is_at_frame(line) => add_frame(text, false),
         Format::At => {
             let is_part = ["Caused by: ", "Suppressed: ", "... ", "[cause]: "];
@@ -267,6 +290,16 @@ fn is_at_frame(line: &str) -> bool {
         .rsplit_once(':')
         .is_some_and(|(file, number)| file.contains(['.', '/']) && number.parse::<u32>().is_ok());
     (frame.contains('(') && frame.contains(')') || has_line_number) && !frame.contains(".rs:")
+}
+
+/// `/app/node.py:144 in handle`. A narrow box wraps the line, even within the path. Lines of code are indented or marked.
+fn is_rich_frame(text: &str) -> bool {
+    let place = text.split(' ').next().unwrap_or_default();
+    let rest = &text[place.len()..];
+    let has_line_number = place
+        .rsplit_once(':')
+        .is_some_and(|(_, it)| it.parse::<u32>().is_ok());
+    has_line_number && (rest.is_empty() || rest.starts_with(" in"))
 }
 
 fn is_native_frame(text: &str) -> bool {
