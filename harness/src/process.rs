@@ -6,6 +6,7 @@ mod stderr;
 
 pub mod ci_commands;
 pub mod exit;
+pub mod finding_deadline;
 pub mod mutex;
 pub mod parent_death;
 pub mod redaction;

@@ -107,6 +107,7 @@ pub fn harness_with_exact_args(arguments: &[String], added: &[&OsStr]) -> Result
         command.env_remove(variable);
     }
     command.envs(CLUSTERS.get().map(|count| ("HARNESS_JOBS", count.to_string())));
+    command.envs(process::finding_deadline::variable());
     Ok(command)
 }
 

@@ -15,7 +15,7 @@ pub struct ShrinkRunOptions {
     #[arg(default_value = "latest:invalid", allow_hyphen_values = true)]
     pub run: String,
 
-    /// Total time for all runs; rare violations need more
+    /// Total time for all runs; rare violations need more. The first replay of a step file may exceed it
     #[arg(long, value_name = "DUR", default_value = "5m", value_parser = parse_duration)]
     pub budget: Duration,
 

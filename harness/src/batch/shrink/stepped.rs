@@ -9,8 +9,8 @@ use super::publish::publish;
 use super::rate::Sample;
 use super::runs::Setup;
 use crate::batch::child;
-use crate::process::redaction;
 use crate::process::stop::Stop;
+use crate::process::{finding_deadline, redaction};
 use anyhow::{Context, Result};
 use history::Fault;
 use history::fault::PacketEffect;
@@ -25,8 +25,12 @@ use steps::Fate;
 const SEARCH_SHARE: f64 = 0.25;
 const SHRINK_SHARE: f64 = 0.4;
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);
-/// The run also confirms its result. Stopping it at the end of a short budget would lose that result.
-const OVERTIME: Duration = Duration::from_secs(180);
+/// The share of the budget after which the run ends all work on its finding. The rest is for its report and for replays.
+const FINDING_SHARE: f64 = 0.85;
+/// The first replay of a step file may exceed the budget by this time, because nothing is shown without it.
+const FIRST_REPLAY_OVERTIME: Duration = Duration::from_secs(180);
+/// The time that a search gets to write its results.
+const SEARCH_OVERTIME: Duration = Duration::from_secs(10);
 /// The number of replays that measure how often the result fails.
 const REPLAYS: u32 = 5;
 
@@ -50,20 +54,23 @@ pub async fn shrink(
     let seconds = |duration: Duration| format!("{:.3}s", duration.as_secs_f64());
     let search_time = setup.budget.mul_f64(SEARCH_SHARE).min(SEARCH_TIME_MAX);
     let mut options = vec![("--shrink-budget", seconds(setup.budget.mul_f64(SHRINK_SHARE)))];
-    if let Some(steps) = other_file.map(|it| run.file(it)).or_else(|| run.step_file()) {
+    let overtime = if let Some(steps) = other_file.map(|it| run.file(it)).or_else(|| run.step_file()) {
         options.push(("--schedule", steps.display().to_string()));
+        FIRST_REPLAY_OVERTIME
     } else {
         options.extend([
             ("--steps", "only".to_owned()),
             ("--nemesis", faults_of(case)),
             ("--time-limit", seconds(search_time)),
         ]);
-    }
+        SEARCH_OVERTIME
+    };
+    finding_deadline::set_for_children(setup.budget.mul_f64(FINDING_SHARE));
     let (end, directory) = (Instant::now() + setup.budget, setup.scratch.join("steps"));
     let found = execute(
         setup.command.for_steps(case, &options),
         &directory,
-        end + OVERTIME,
+        end + overtime,
         stop,
     )
     .await;
@@ -97,20 +104,19 @@ pub async fn shrink(
         .for_steps(case, &[("--schedule", file.display().to_string())]);
     let (mut sample, mut replays) = (Sample::default(), Vec::new());
     while sample.runs < REPLAYS
-        && let Some(results) = execute(
-            argv.clone(),
-            &setup.scratch.join("replays"),
-            if sample.runs == 0 { end + OVERTIME } else { end },
-            stop,
-        )
-        .await
+        && let Some(results) = execute(argv.clone(), &setup.scratch.join("replays"), end, stop).await
     {
         sample.add(setup.failure.is_in(&results));
         replays.push(Replay::new(Some(&results)));
     }
+    let runs = 1 + sample.runs;
+    if sample.runs == 0 {
+        // No replay has fitted into the budget, but the steps have failed in the run that wrote them.
+        sample.add(true);
+    }
     let published = publish(&directory, store, &replays)?;
     Ok(Attempt {
-        runs: 1 + sample.runs,
+        runs,
         smallest: Some(SmallestRow {
             needs: size(&found),
             minimal: false,

@@ -8,6 +8,7 @@ use super::round::{Found, PlayedRound, RoundSetup};
 use super::stepper::ClusterStepper;
 use super::workers::{Job, Workers};
 use super::{final_reads, repetition, stored};
+use crate::process::finding_deadline;
 use checker::ShrinkBudget;
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -36,6 +37,8 @@ impl SteppedRounds<'_> {
         let messages = trace
             .messages
             .partition_point(|message| message.sent < trace.lead_up());
+        let deadline = finding_deadline::time_left().map(|left| stepper.now() + left);
+        let end = end.into_iter().chain(deadline).min();
         let times =
             Budget::new(self.stepping, config).shrink_times(stepper.now(), end, messages, found.duration);
         if search.is_none() {
