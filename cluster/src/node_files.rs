@@ -4,6 +4,8 @@
 //! other files. All of `{data}` counts, and is scanned. In any other place, the tracer's reports name the files, and a
 //! log does not count: a file that the node neither reads nor rewrites.
 
+mod bytecode;
+
 use crate::file_kinds::{is_lock_name, is_log_name, is_runtime_file};
 use crate::files::walk;
 use crate::threads::lock;
@@ -42,6 +44,8 @@ struct Node {
     /// The files outside `{data}` that the node has written in this round, and the way to them.
     written: BTreeMap<PathBuf, Written>,
     root: Option<Arc<RootDir>>,
+    /// The directories for whose modules Python has tried to store bytecode in this round.
+    compiled: HashSet<PathBuf>,
 }
 
 #[derive(Debug, Default)]
@@ -80,6 +84,10 @@ impl NodeFiles {
     /// Notes a call of a node, before the kernel executes it.
     pub(crate) fn note(&self, node: usize, target: &Target, root: &Arc<RootDir>, is_in_view: bool) {
         let (node, path, effect) = (&mut lock(&self.nodes)[node], &target.path, target.effect);
+        if effect != Effect::Read && node.compiled.len() < FILES_MAX {
+            node.compiled
+                .extend(bytecode::source_directory(path).map(Path::to_owned));
+        }
         if is_runtime_file(path) || is_lock_name(path) {
             return;
         }
@@ -145,8 +153,7 @@ impl NodeFiles {
                 .filter(|(path, it)| it.has_changed && nodes.iter().any(|reader| reader.read.contains(*path)))
         });
         if let Some((path, _)) = state.find(|(path, written)| !seen.insert((*path, written.device))) {
-            let original = self.copies.as_ref().and_then(|root| path.strip_prefix(root).ok());
-            self.note_shared_file(Path::new("/").join(original.unwrap_or(path)));
+            self.note_shared_file(self.original(path));
         }
     }
 
@@ -154,7 +161,30 @@ impl NodeFiles {
         for node in lock(&self.nodes).iter_mut() {
             (node.is_working, node.root) = (false, None);
             node.written.clear();
+            node.compiled.clear();
         }
+    }
+
+    /// See [`crate::Cluster::uncompiled_directories`]. `own` has the directories of the program itself.
+    pub(crate) fn uncompiled_directories(&self, own: &[PathBuf]) -> Vec<PathBuf> {
+        let nodes = lock(&self.nodes);
+        let compiled = nodes.iter().flat_map(|it| &it.compiled);
+        let compiled: HashSet<PathBuf> = compiled.map(|it| self.original(it)).collect();
+        let read = nodes
+            .iter()
+            .filter(|it| !it.compiled.is_empty())
+            .flat_map(|it| &it.read);
+        let sources = read
+            .filter(|path| path.extension().is_some_and(|it| it == "py"))
+            .map(|path| self.original(path))
+            .filter(|path| path.parent().is_some_and(|it| compiled.contains(it)));
+        bytecode::directories_to_compile(sources.collect(), own)
+    }
+
+    /// The user's path for a path that may lead into the copies of named paths.
+    fn original(&self, path: &Path) -> PathBuf {
+        let original = self.copies.as_ref().and_then(|root| path.strip_prefix(root).ok());
+        Path::new("/").join(original.unwrap_or(path))
     }
 
     /// Whether the node has stored state in any round so far.

@@ -121,6 +121,11 @@ impl Client {
         &self.node
     }
 
+    /// `None` once the cluster has been dropped.
+    pub fn cluster(&self) -> Option<Arc<cluster::Cluster>> {
+        self.spec.cluster.upgrade()
+    }
+
     /// Whether the last operation succeeded with an empty result.
     pub fn last_result_is_empty(&self) -> bool {
         self.last_result().is_some_and(is_empty_result)

@@ -13,6 +13,7 @@ use crate::files::ensure_dir;
 use crate::log::Watches;
 use crate::machine::{Machine, MachineSpec, NodeDisk};
 use crate::network::Network;
+use crate::process::python::LineBuffering;
 use crate::process::{End, Exit, Process, ProcessSpec, Program, ProgramSpec, describe_status};
 use crate::site::MachineFactory;
 use crate::threads::lock;
@@ -200,8 +201,19 @@ impl Node {
         hooks.iter_mut().try_for_each(make_program_absolute)?;
         let programs = recipes(spec).into_iter().map(|recipe| recipe.of(info));
         let programs = programs.map(|recipe| Programs::new(recipe, &variables, &spec.extra_args, &*machine));
-        let programs: Vec<Programs> = programs.collect::<Result<_, _>>()?;
+        let mut programs: Vec<Programs> = programs.collect::<Result<_, _>>()?;
         let working_dir = Path::new(variables.data).parent().unwrap_or(&dir);
+        // An operation that reads the node's output may need a line without its newline.
+        if !spec.system.node.agreement.is_empty()
+            && !spec.system.reads_node_output()
+            && network.messages().is_none()
+            && machine.needs().is_some()
+        {
+            for version in &mut programs {
+                let working_dir = version.command.working_dir.as_deref().unwrap_or(working_dir);
+                version.line_buffering = LineBuffering::choose(&version.command, working_dir);
+            }
+        }
         programs[0].write_file(&dir, working_dir, network.messages().is_some())?;
         let commands: Vec<_> = programs.iter().flat_map(Programs::all).chain(&hooks).collect();
         machine.install(recipe, &variables, &commands)?;
@@ -262,6 +274,12 @@ impl Node {
     pub fn explained_output(&self, exit: &Exit) -> Vec<String> {
         let hint = self.explain_hidden_entry(&[&exit.stderr[..], &exit.output[..]].concat());
         let hint = hint.or_else(|| self.machine.explain_exit(&exit.stderr));
+        let programs = self.programs();
+        let hint = hint.or_else(|| {
+            programs
+                .line_buffering
+                .explain_exit(&programs.command, &exit.stderr)
+        });
         Vec::from_iter(
             exit.output
                 .iter()
@@ -457,7 +475,7 @@ impl Node {
             has_stdin: false,
             has_terminal: false,
             compares_lines: false,
-            reads_unfinished_lines: false,
+            buffers_python_lines: false,
         }
     }
 

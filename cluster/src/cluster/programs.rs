@@ -4,8 +4,13 @@ use crate::error::Error;
 use crate::files::utf8;
 use crate::machine::Machine;
 use crate::process;
+use crate::process::python::{self, LineBuffering};
 use descriptor::{CommandLine, NodeRecipe, NodeVariables};
+use history::text::visible;
 use std::path::Path;
+
+/// The variables that depend on the machine and on the phase of the run.
+const FURTHER_VARIABLES: &str = "# The harness may also set TMPDIR (a private directory), HARNESS_NODE and LSAN_OPTIONS (no leak check).\n";
 
 /// The commands of a node for one version of the system.
 #[derive(Debug, Clone)]
@@ -15,6 +20,7 @@ pub struct Programs {
     pub first_command: Option<CommandLine>,
     /// Companion programs by name. They start and end with the node.
     pub companions: Vec<(String, CommandLine)>,
+    pub(crate) line_buffering: LineBuffering,
 }
 
 impl Programs {
@@ -45,6 +51,7 @@ impl Programs {
             command,
             first_command,
             companions,
+            line_buffering: LineBuffering::Off,
         })
     }
 
@@ -61,14 +68,32 @@ impl Programs {
         } else {
             "# in the container image, not on this machine\n".to_owned()
         };
-        text.push_str(&process::shell_command(&self.command, working_dir, inherits));
+        let shown = |command: &CommandLine, inherits| {
+            let mut command = command.clone();
+            if self.line_buffering == LineBuffering::Module {
+                let path = python::search_path(&command, dir).map_err(Error::directory(dir))?;
+                command.env.insert(python::SEARCH_PATH.to_owned(), path);
+            }
+            Ok::<_, Error>(process::shell_command(&command, working_dir, inherits))
+        };
+        text.push_str(&shown(&self.command, inherits)?);
         if let Some(command) = &self.first_command {
-            let command = process::shell_command(command, working_dir, false);
+            let command = shown(command, false)?;
             text.push_str(&format!("\n# the first start\n{command}"));
         }
         for (name, companion) in &self.companions {
             let companion = process::shell_command(companion, working_dir, false);
             text.push_str(&format!("\n# {name}, started with the node\n{companion}"));
+        }
+        text.push_str(FURTHER_VARIABLES);
+        if let LineBuffering::Omitted(script) = &self.line_buffering {
+            let script = script
+                .as_deref()
+                .map_or("the command".into(), Path::to_string_lossy);
+            text.push_str(&format!(
+                "# The harness leaves PYTHONPATH to {}, so Python's threads can mix the lines of `print`.\n",
+                visible(&script, 200)
+            ));
         }
         let path = dir.join("command.txt");
         std::fs::write(&path, text).map_err(Error::directory(&path))

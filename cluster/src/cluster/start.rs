@@ -4,6 +4,7 @@ use super::hooks::{HookFailure, LastFailure};
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
 use super::{Hindrance, NodeState, ReadinessError, Shared, SlowStart, StartError, Started, readiness};
+use crate::process::python::LineBuffering;
 use crate::process::{End, Exit, Process};
 use crate::threads::lock;
 use descriptor::ReadyProbe;
@@ -301,7 +302,7 @@ impl Shared {
         spec.messages = self.network.messages().map(|router| (Arc::clone(router), index));
         spec.has_stdin = self.spec.system.uses_node_stdin();
         spec.compares_lines = !self.spec.system.node.agreement.is_empty();
-        spec.reads_unfinished_lines = self.spec.system.reads_node_output();
+        spec.buffers_python_lines = programs.line_buffering == LineBuffering::Module;
         spec.has_terminal = node.recipe(&self.spec).has_terminal;
         let started = node.machine.spawn(&spec, Box::new(self.exit_callback(node)));
         let process = started.map_err(|source| StartError::Spawn {

@@ -501,7 +501,7 @@ impl Agent {
             has_stdin: false,
             has_terminal: false,
             compares_lines: false,
-            reads_unfinished_lines: false,
+            buffers_python_lines: false,
         };
         let scope = ProcessScope::Mark(reaper.mark(&host.node).into());
         let temporary = self.temporary.get().map(|directory| directory.0.as_path());

@@ -41,6 +41,12 @@ impl ThreadTimes {
             .unwrap_or_default()
     }
 
+    /// The thread that has used most time since `earlier`.
+    pub(crate) fn busiest_since(&self, earlier: &ThreadTimes) -> Option<&Path> {
+        let threads = self.0.keys().zip(self.since(earlier));
+        Some(threads.max_by_key(|(_, (time, _))| *time)?.0)
+    }
+
     /// Whether a thread runs, or waits for a processor or its tracer.
     pub(crate) fn is_running(&self) -> bool {
         self.0.values().any(|(_, state)| matches!(state, 'R' | 't'))

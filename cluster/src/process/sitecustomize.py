@@ -13,5 +13,8 @@ sys.path[:] = [entry for entry in sys.path if entry != __file__.rpartition("/")[
 this_module = sys.modules.pop(__name__)
 try:
     __import__(__name__)
-except ImportError:
+except ImportError as error:
     sys.modules[__name__] = this_module
+    # Python reports a failed import within the other module.
+    if getattr(error, "name", __name__) != __name__:
+        raise

@@ -3,12 +3,16 @@
 use crate::log::{LINE_BYTES_MAX, Limits, Watches};
 use crate::network::{EndpointId, Messages};
 use descriptor::CommandLine;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
 /// The environment variable for the temporary directory.
 const TEMPORARY: &str = "TMPDIR";
+
+/// Otherwise Python's output would reach the log late, or never if the node is killed. See also `python`.
+const UNBUFFERED: (&str, &str) = ("PYTHONUNBUFFERED", "1");
 
 /// The only variables that a node inherits from the harness, so that a run does not depend on the shell that
 /// started it. Maelstrom nodes inherit everything except [`OWN_VARIABLES`], as they do under Maelstrom.
@@ -50,8 +54,8 @@ pub(crate) struct ProcessSpec<'a> {
     pub has_terminal: bool,
     /// Whether the descriptor has `[[node.agreement]]`.
     pub compares_lines: bool,
-    /// Whether an operation reads output that may lack its newline.
-    pub reads_unfinished_lines: bool,
+    /// Whether the process gets the module of [`super::python`].
+    pub buffers_python_lines: bool,
 }
 
 impl ProcessSpec<'_> {
@@ -87,8 +91,7 @@ impl ProcessSpec<'_> {
             }
             command.envs(&self.command.env);
         } else {
-            // Otherwise Python's output would reach the log late, or never if the node is killed. See also `python`.
-            command.env_clear().env("PYTHONUNBUFFERED", "1");
+            command.env_clear().envs([UNBUFFERED]);
             command.envs(environment(self.command));
         }
         if let Some(dir) = temporary
@@ -118,7 +121,9 @@ pub(crate) fn shell_command(command: &CommandLine, dir: &Path, inherits: bool) -
     let mut text = format!("cd {} &&\n", shell_quote(&dir.display().to_string()));
     if !inherits {
         text.push_str("env -i");
-        for (name, value) in environment(command) {
+        let mut variables = BTreeMap::from([(UNBUFFERED.0.to_owned(), UNBUFFERED.1.to_owned())]);
+        variables.extend(environment(command));
+        for (name, value) in variables {
             text.push_str(&format!(" {name}={}", shell_quote(&value)));
         }
         text.push_str(" \\\n ");

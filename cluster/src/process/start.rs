@@ -43,7 +43,7 @@ impl Process {
         let terminal = spec.has_terminal.then(|| stdout.try_clone()).transpose()?;
         let (stderr, stderr_end) = open_pipe(spec.compares_lines)?;
         let mut command = spec.to_command(temporary);
-        if spec.compares_lines && !spec.reads_unfinished_lines && spec.messages.is_none() {
+        if spec.buffers_python_lines {
             python::buffer_lines(&mut command, spec.command, spec.dir)?;
         }
         if let Some(tracing) = tracing {

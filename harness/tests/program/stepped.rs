@@ -1,5 +1,6 @@
 //! Stepped rounds: the search, traces, step files and the private view.
 
+mod advice;
 mod agreement;
 mod basics;
 mod benchmark;

@@ -9,7 +9,7 @@ use crate::plan::{Mode, Plan};
 use anyhow::{Result, bail};
 use descriptor::Operations;
 use futures_util::future::join_all;
-use results::text::visible;
+use results::text::{listed, visible};
 use serde_json::Value;
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -19,6 +19,7 @@ const UNUSED_KEY: u64 = 999_999_937;
 /// The time that a new cluster gets for its first response, in addition to its failover time.
 const ELECTION_TIME: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+const PATHS_MAX: usize = 3;
 
 /// Reads the first keys, unless the nodes certainly begin without data.
 ///
@@ -47,9 +48,17 @@ pub async fn check(clients: &mut [Client], plan: &Plan, stop: &watch::Sender<boo
     } else {
         format!(" for key {key}")
     };
+    let paths = client.cluster().map(|it| it.possible_old_state(client.node()));
+    let paths = paths.iter().flatten().take(PATHS_MAX);
+    let paths = Vec::from_iter(paths.map(|it| visible(&it.to_string_lossy(), 200)));
+    let place = if paths.is_empty() {
+        String::new()
+    } else {
+        format!(", perhaps in {}", listed(&paths, "or"))
+    };
     bail!(
-        "{} returned {}{object} before the first update, so it keeps state outside {{data}}; delete that state, and \
-         let the program write to {{data}} (in an image: add its directory to `volumes`)",
+        "{} returned {}{object} before the first update, so it keeps state outside {{data}}{place}; let the program write \
+         to {{data}} (in an image: add its directory to `volumes`), or move that state away before each run",
         client.node(),
         visible(&result.to_string(), 60)
     )

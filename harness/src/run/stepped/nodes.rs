@@ -1,6 +1,7 @@
 //! The nodes during stepped rounds: their processes, held messages, virtual clocks and output.
 
 mod backoff;
+mod bytecode;
 mod output;
 mod start;
 mod wait;
@@ -10,6 +11,7 @@ use super::spinning::Spinners;
 use crate::client::Framing;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use backoff::Backoff;
+use bytecode::BytecodeWatch;
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
 use cluster::saves::SaveWatcher;
 use cluster::{Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, VirtualClocks};
@@ -56,6 +58,7 @@ pub struct Nodes<'a> {
     timing: Timing,
     contents: RefCell<Contents>,
     pub spinners: RefCell<Spinners>,
+    bytecode: BytecodeWatch,
 }
 
 impl<'a> Nodes<'a> {
@@ -79,6 +82,7 @@ impl<'a> Nodes<'a> {
             wall_time_s: 0,
             errors: vec![Vec::new(); cluster.nodes().len()],
             contents: RefCell::default(),
+            bytecode: BytecodeWatch::default(),
             spinners: RefCell::new(Spinners::new(cluster.nodes(), cluster.first_start_work())),
             logs: cluster.nodes().iter().map(follow).collect(),
         })
@@ -94,6 +98,7 @@ impl<'a> Nodes<'a> {
 
     /// Kills all nodes, and deletes their data and messages. The seed determines the random bytes of later starts.
     pub fn reset(&mut self, seed: u64, conditions: Conditions) -> Stepped {
+        self.bytecode.end_round(self.cluster);
         Handle::current().block_on(self.cluster.reset())?;
         self.watchers.clear();
         self.cluster.check_view()?;

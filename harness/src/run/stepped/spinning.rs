@@ -134,7 +134,10 @@ impl Spinners {
             looks.position(|(now, first)| now.longest_since(first) >= self.starts.allowance)
         {
             self.starts.have_spun = true;
-            self.nodes[nodes.start + position].announce(&mut self.has_any_spun);
+            let node = nodes.start + position;
+            self.nodes[node].announce(&mut self.has_any_spun, || {
+                clocks.describe_spin(node, &watch.baselines[position])
+            });
         } else if watch.baselines.is_empty() {
             watch.baselines = times;
         }
@@ -177,7 +180,9 @@ impl Spinners {
                 continue;
             }
             node.spins = true;
-            node.announce(&mut self.has_any_spun);
+            node.announce(&mut self.has_any_spun, || {
+                clocks.describe_spin(index, node.baseline.as_ref()?)
+            });
             if node.lock_waits < LOCK_WAITS_MAX && clocks.end_lock_wait(index) {
                 (node.lock_waits, node.baseline) = (node.lock_waits + 1, Some(times));
             } else {
@@ -190,13 +195,14 @@ impl Spinners {
 
 impl Spinner {
     /// Prints the notes about the first node that spins.
-    fn announce(&self, has_any_spun: &mut bool) {
+    fn announce(&self, has_any_spun: &mut bool, describe: impl FnOnce() -> Option<String>) {
         if std::mem::replace(has_any_spun, true) {
             return;
         }
+        let thread = describe().map_or(String::new(), |it| format!(" ({it})"));
         log::println_once(&format!(
-            "note: {} spins, so it is paused between its steps; such rounds are slow and show no stalls. If it polls in a loop, \
-             add a sleep to that loop",
+            "note: {} spins{thread}, so it is paused between its steps; such rounds are slow and show no stalls. If it polls \
+             in a loop, add a sleep to that loop",
             self.name
         ));
         log::println_once(

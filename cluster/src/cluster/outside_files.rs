@@ -1,0 +1,71 @@
+//! Files of the user that a message has to name: old state, and libraries without bytecode.
+
+use super::Cluster;
+use crate::file_kinds::{is_lock_name, is_runtime_file};
+use descriptor::CommandLine;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+/// The owner's permission to write. The permissions of a link in `/proc/PID/fd` are the access mode of the descriptor.
+const WRITE: u32 = 0o200;
+
+impl Cluster {
+    /// The directories whose modules Python has compiled since the last reset, if that is worth avoiding.
+    pub fn uncompiled_directories(&self) -> Vec<PathBuf> {
+        let commands = self.shared.nodes.iter().map(|node| &node.programs().command);
+        let scripts = commands.flat_map(|it| it.argv.iter().map(Path::new));
+        let scripts = scripts.filter(|it| it.is_absolute() && it.extension().is_some_and(|it| it == "py"));
+        let own = scripts.filter_map(Path::parent);
+        let own = own.chain([Path::new(&self.system().dir), self.directory()]);
+        let own = Vec::from_iter(own.filter_map(|it| it.canonicalize().ok()));
+        self.node_files().uncompiled_directories(&own)
+    }
+
+    /// Paths outside the run's directory in which a node on this machine may have found state: the files that it has open
+    /// for writing, or else the directories that its command names.
+    ///
+    /// # Panics
+    /// If there is no such node.
+    pub fn possible_old_state(&self, node: &str) -> Vec<PathBuf> {
+        let node = self.node(node);
+        if node.machine.needs().is_none() {
+            return Vec::new();
+        }
+        let run = self.directory().canonicalize().unwrap_or_default();
+        let is_outside = |path: &PathBuf| path.canonicalize().is_ok_and(|it| !it.starts_with(&run));
+        let process = node.lock().process.clone();
+        let members = process.map(|it| it.members()).unwrap_or_default();
+        let open = members.iter().flat_map(|it| written_files(it));
+        let mut paths = Vec::from_iter(open.filter(is_outside));
+        if paths.is_empty() {
+            paths.extend(named_directories(&node.programs().command).filter(is_outside));
+        }
+        paths.sort();
+        paths.dedup();
+        paths
+    }
+}
+
+/// The files with content that the process with this entry in `/proc` has open for writing.
+fn written_files(process: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
+    descriptors
+        .filter(|it| it.metadata().is_ok_and(|link| link.mode() & WRITE != 0))
+        .filter_map(|it| fs::read_link(it.path()).ok())
+        .filter(|path| path.metadata().is_ok_and(|it| it.is_file() && it.len() > 0))
+        .filter(|path| !is_runtime_file(path) && !is_lock_name(path))
+}
+
+/// The directories with content in the arguments, as in `--data=/tmp/db`, in variables other than search paths, and the
+/// working directory.
+fn named_directories(command: &CommandLine) -> impl Iterator<Item = PathBuf> {
+    let variables = command.env.iter().filter(|(name, _)| !name.ends_with("PATH"));
+    let words = command.argv.iter().chain(variables.map(|(_, value)| value));
+    words
+        .filter_map(|word| word.rsplit('=').next())
+        .filter(|word| word.starts_with('/') && word.len() > 1)
+        .map(PathBuf::from)
+        .chain(command.working_dir.clone())
+        .filter(|path| path.read_dir().is_ok_and(|mut it| it.next().is_some()))
+}

@@ -1,0 +1,186 @@
+//! The advice of runs with stepped rounds. Each test takes its remedy from the real output, and applies it.
+//!
+//! Read next: `timed/advice/followed.rs` for the advice about load and responses.
+
+use crate::place::{Place, err, out};
+use crate::stepped::logs::{changed, example, fixed_program, tutorial};
+use regex::Regex;
+use std::fs;
+use test_support::{NAMESPACES, PYTHON, require};
+
+const ROUNDS: &str =
+    "--steps only --round-limit 3 --time-limit 5m --jobs 1 --seed 1 --nemesis kill --evidence off";
+const TIMED: &str = "--steps off --nemesis none --op-limit 20 --rate 50 --evidence off";
+const COMMAND: &str = r#"["python3", "-S", "-u", "{dir}/raft.py","#;
+const PATTERN: &str = "\n[[node.agreement]]\nlog = 'applied (?<at>\\d+): (?<value>.*)'\n";
+
+/// The first group of a pattern.
+#[track_caller]
+fn find<'a>(pattern: &str, text: &'a str) -> &'a str {
+    let found = Regex::new(pattern).unwrap().captures(text);
+    found.expect(text).get(1).unwrap().as_str()
+}
+
+/// The command that tests the tutorial's Raft with replacements in its program and in its descriptor.
+fn raft(place: &Place, program: &[(&str, &str)], descriptor: &[(&str, &str)]) -> String {
+    require(&[NAMESPACES, PYTHON]);
+    let descriptor = changed(example("raft.toml"), descriptor);
+    tutorial(place, &changed(fixed_program(), program), &descriptor)
+}
+
+fn run_in(place: &Place, script: &str) {
+    let mut shell = place.shell(script);
+    let output = shell.current_dir(place.directory.path()).output().unwrap();
+    assert!(output.status.success(), "{}{}", out(&output), err(&output));
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_advised_compileall_ends_the_compilation_in_each_round() {
+    let place = Place::new();
+    run_in(
+        &place,
+        "mkdir site-packages; touch own.py site-packages/library.py",
+    );
+    let imports = "import sys\nsys.path.append(sys.path[0] + '/site-packages')\nimport library, own\n";
+    let test = format!("{} {ROUNDS}", raft(&place, &[("import sys\n", imports)], &[]));
+    let text = place.expect_words(0, &test);
+    run_in(
+        &place,
+        find(r"(python3 -m compileall -q \S+/site-packages) [^/]", &text),
+    );
+    let text = place.expect_words(0, &test);
+    assert!(!text.contains("compileall"), "{text}");
+    assert_eq!(place.results()["stepped_rounds"], 3);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn comparing_lines_keeps_the_default_search_path_of_a_script_or_names_the_remedy() {
+    let place = Place::new();
+    let command = r#"["sh", "{dir}/start.sh","#;
+    let test = raft(&place, &[], &[(COMMAND, command)]);
+    let (path, test) = (test.strip_prefix("test ").unwrap(), format!("{test} {TIMED}"));
+    let descriptor = fs::read_to_string(path).unwrap() + PATTERN;
+    fs::write(path, &descriptor).unwrap();
+    place.write(
+        "start.sh",
+        "here=$(dirname \"$0\"); . \"$here/env.sh\"; exec python3 -m raft \"$@\"",
+    );
+    let has_module = || place.read("nodes/n1/command.txt").contains("/.python");
+
+    place.write("env.sh", "export PYTHONPATH=\"${PYTHONPATH:-$here}\"");
+    place.expect(0, &test);
+    assert!(!has_module() && place.read("nodes/n1/command.txt").contains("env.sh, so"));
+
+    place.write("env.sh", "export PYTHONPATH=\"$PYTHONPATH:$here\"");
+    place.expect(0, &test);
+    assert!(has_module());
+
+    // No pattern knows this form of a default.
+    place.write("env.sh", "case $PYTHONPATH in '') export PYTHONPATH=$here; esac");
+    let text = place.expect_words(255, &test);
+    let line = find(r"(env = \{ .*? \})", &text).replace("DIRECTORY", "{dir}");
+    fs::write(path, descriptor.replace("[node]\n", &format!("[node]\n{line}\n"))).unwrap();
+    place.expect(0, &test);
+    assert!(has_module());
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn old_state_is_gone_once_the_named_directory_is_moved_away() {
+    let place = Place::new();
+    run_in(&place, "mkdir db; echo 7 >db/value");
+    let program = [(
+        r#"else "NOTHING""#,
+        r#"else "VALUE 7" if int(key) < 1000 and os.path.exists(sys.argv[3] + "/value") else "NOTHING""#,
+    )];
+    let descriptor = [(r#""{count}"]"#, r#""{count}", "{dir}/db"]"#)];
+    let test = format!("{} {TIMED}", raft(&place, &program, &descriptor));
+    let text = place.expect_words(255, &test);
+    let directory = find(r"perhaps in (\S+/db);", &text);
+    fs::rename(directory, format!("{directory}.old")).unwrap();
+    place.expect(0, &test);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_spin_is_named_with_its_thread_and_its_system_call() {
+    let place = Place::new();
+    let spin = "    import threading\n    zeros = os.open('/dev/zero', os.O_RDONLY)\n    \
+                threading.Thread(target=lambda: all(iter(lambda: os.read(zeros, 1 << 20), b''))).start()\n    \
+                node = Node()\n";
+    let descriptor = [
+        ("[node]\n", "[node]\nready = { timeout_ms = 60000 }\n"),
+        ("nodes = 3", "nodes = 2"),
+    ];
+    let spin = spin.replace("threading.Thread", "NUMBER == 1 and threading.Thread");
+    let test = raft(&place, &[("    node = Node()\n", &spin)], &descriptor);
+    let steps = place.write("steps.json", r#"{"steps": [{"do": "wait", "node": "n1"}]}"#);
+    let output = place.run(&Vec::from_iter(format!("{test} --schedule {steps}").split(' ')));
+    let text = Vec::from_iter((err(&output) + &out(&output)).split_whitespace()).join(" ");
+    let call = find(
+        r"n1 spins \(a background thread of `python[^`]*` keeps calling (\w+)\)",
+        &text,
+    );
+    assert_eq!(call, "read");
+}
+
+/// Options that rule each other out, or rule out the search. Each error names the options with which the search runs.
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_option_that_an_error_or_a_summary_names_brings_the_search_back() {
+    let place = Place::new();
+    let test = raft(&place, &[], &[]);
+    let usual = "--round-limit 1 --jobs 1 --seed 1 --rate 20 --evidence off";
+    for (options, mistake, code, pattern) in [
+        (
+            "--steps only --time-limit 5m",
+            "--consistency sequential",
+            254,
+            r"need (--consistency \w+)",
+        ),
+        (
+            "--nemesis kill --time-limit 4",
+            "",
+            0,
+            r"; (--steps on) adds them",
+        ),
+    ] {
+        let text = place.expect_words(code, &format!("{test} {usual} {options} {mistake}"));
+        place.expect(0, &format!("{test} {usual} {options} {}", find(pattern, &text)));
+        assert_eq!(place.results()["stepped_rounds"], 1, "{options}");
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_nodes_that_recover_from_their_peers_pass_both_advised_runs() {
+    let place = Place::new();
+    // A restarted node campaigns only after it has heard from a leader.
+    let program = [
+        (
+            "        self.term = 0\n",
+            "        self.term = 0\n        self.recovers = os.path.exists('state.json')\n",
+        ),
+        (
+            "        if term == self.term:\n",
+            "        if term == self.term:\n            self.recovers = False\n",
+        ),
+        (
+            "node.become_candidate()",
+            "node.reset_election_timer() if node.recovers else node.become_candidate()",
+        ),
+    ];
+    let test = raft(&place, &program, &[]);
+    let search = "--time-limit 5m --round-limit 8 --jobs 1 --seed 1 --fail-fast --no-shrink";
+    let text = place.expect_words(2, &format!("{test} --steps only {search}"));
+    let without_restarts = find(r"with (--nemesis \S+), which searches without restarts", &text);
+    let one_at_a_time = find(r"with (--steps [^,]+), which .*? has no stepped rounds", &text);
+    place.expect(0, &format!("{test} --steps only {search} {without_restarts}"));
+    assert_eq!(place.results()["stepped_rounds"], 8);
+    place.expect(
+        0,
+        &format!("{test} --time-limit 15 --rate 30 --seed 1 {one_at_a_time}"),
+    );
+}
