@@ -54,7 +54,7 @@ use workload::{Request, WorkloadState};
 
 /// The error of an operation whose result cannot be recorded. A masked result could be a false violation.
 const SECRET_IN_RESPONSE: &str = "the response contains a secret";
-const ROUND_ENDED: &str = "no response before the end of the round";
+const ROUND_ENDED: &str = "no response before the harness ended the round";
 
 /// A client of one node.
 pub struct Client {

@@ -96,5 +96,5 @@ pub fn not_applicable(rules: &[Rule]) -> Option<String> {
         .filter(|rule| !rule.asked)
         .map(|rule| format!("{} ({})", visible(&rule.name(), 60), visible(&rule.value, 200)))
         .collect();
-    (!skipped.is_empty()).then(|| format!("Not applicable: {}", skipped.join(", ")))
+    (!skipped.is_empty()).then(|| format!("Checks that did not apply: {}", skipped.join(", ")))
 }

@@ -122,10 +122,7 @@ impl Progress {
             finding_after: None,
         };
         if self.console.style == Style::Lines {
-            match duration {
-                Some(duration) => eprintln!("{name}, {} s", (duration.as_secs_f64() * 10.0).round() / 10.0),
-                None => eprintln!("{name}"),
-            }
+            eprintln!("{}", screen::phase_line(name, duration));
         }
     }
 

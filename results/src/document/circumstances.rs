@@ -1,12 +1,12 @@
 //! Sentences about the circumstances of a run. They are derived from the document, and not stored in it.
 
-use super::{Outcome, Results, RunInfo, Scenario, UnknownUpdatesRow};
+use super::{Outcome, Results, RunInfo, Scenario};
 use history::StopReason;
 
 impl Results {
     /// Sentences about the run's special circumstances: lost data, stepped rounds, an early
-    /// end, node versions, primary changes, updates that took effect despite an unknown outcome, the fault
-    /// scenario, changes to the node command, crash points, and gaps in the descriptor.
+    /// end, node versions, primary changes, the fault scenario, changes to the node command, crash points,
+    /// and gaps in the descriptor.
     pub fn circumstances(&self) -> Vec<String> {
         self.sentences(true)
     }
@@ -35,9 +35,7 @@ impl Results {
                 (Some(violation), Some(run)) => versions.at(&run.nodes, violation.window_s[1]),
                 _ => versions.sentence(),
             });
-        let updates = self.unknown_updates.as_ref().filter(|_| has_statistics);
-        let late_effects = updates.and_then(UnknownUpdatesRow::sentence);
-        let of_system = [versions, primary, late_effects];
+        let of_system = [versions, primary];
         let of_run = [scenario, changed_command];
         let all = [
             self.stepped_sentence(),

@@ -52,6 +52,15 @@ impl Results {
         (first.is_stepped && self.steps.is_some()).then_some(first.kind)
     }
 
+    /// Explains the list of [`set_aside_items`](Results::set_aside_items).
+    pub(crate) fn set_aside_legend(&self) -> &'static str {
+        if self.conclusion.set_aside.iter().any(|it| it.is_doubt) {
+            "these observations prove nothing, but a doubt (?) may be a bug."
+        } else {
+            "these observations do not affect the verdict."
+        }
+    }
+
     /// A sign and a printable clause for each entry that was set aside.
     pub fn set_aside_items(&self) -> Vec<(String, String)> {
         let entries = &self.conclusion.set_aside;

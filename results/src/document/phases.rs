@@ -4,9 +4,14 @@
 
 use super::{Results, RunInfo};
 use crate::text::{count, counted, seconds};
+use checker::{AnyModel, Capability};
 use history::{History, Note, Phase, StopReason};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+const DECREE: &str = "A decree is one consensus instance.";
+const STEPPED_ROUND: &str = "In a stepped round, the harness searches for a bug by choosing the order of all messages, \
+                             timeouts and faults, on a virtual clock.";
 
 /// The names of the phases that are split off from `set up`.
 pub const STEPS: &str = "steps";
@@ -102,28 +107,51 @@ impl Results {
         self.duration_s + steps_s.unwrap_or(0.0)
     }
 
-    /// `41 stepped rounds took the first 40.0 s.`
+    /// The paragraph below the headline, for a reader who knows neither decrees nor stepped rounds.
+    pub(crate) fn introduction(&self) -> Vec<String> {
+        let model = AnyModel::from_name(&self.model).filter(|_| self.run.is_some());
+        let has_decrees = model.is_some_and(|it| it.has(Capability::DecidedOnce));
+        let mut sentences = Vec::from_iter(has_decrees.then(|| DECREE.to_owned()));
+        if let Some(rounds) = self.stepped_rounds.filter(|_| !self.is_step_replay()) {
+            let all = counted(rounds, "stepped round");
+            if !self.is_only_stepped() {
+                let share =
+                    |time_s| format!("{all} took the first {time_s:.1} s, and the rest ran in real time.");
+                sentences.extend(self.phase_s(STEPS).map(share));
+            } else if !self.has_stopped_at_violation() {
+                sentences.push(format!("The run had {all}, and no part in real time."));
+            }
+            sentences.push(STEPPED_ROUND.to_owned());
+        }
+        sentences
+    }
+
+    fn is_set(&self, option: &str) -> bool {
+        let run = self.run.as_ref();
+        run.is_some_and(|run| run.options.get(option) == Some(&true.into()))
+    }
+
+    fn has_stopped_at_violation(&self) -> bool {
+        self.stopped == Some(StopReason::Violation) && !self.is_set("all_findings")
+    }
+
+    /// Says that the run has replayed a step file, or that a violation has ended its search.
     pub(crate) fn stepped_sentence(&self) -> Option<String> {
         let rounds = self.stepped_rounds?;
-        let all = counted(rounds, "stepped round");
-        let is_set = |option| {
-            self.run
-                .as_ref()
-                .is_some_and(|run| run.options.get(option) == Some(&true.into()))
+        if self.is_step_replay() {
+            return Some("The run replayed a step file.".to_owned());
+        }
+        let instead = if self.is_set("fail_fast") {
+            " in place of --fail-fast"
+        } else {
+            ""
         };
-        Some(match self.stopped {
-            _ if self.is_step_replay() => "The run replayed a step file.".to_owned(),
-            _ if !self.is_only_stepped() => format!("{all} took the first {:.1} s.", self.phase_s(STEPS)?),
-            Some(StopReason::Violation) if !is_set("all_findings") => format!(
-                "Stopped at the first violation, in stepped round {}. To search on for other bugs, pass --all-findings{}.",
-                count(rounds),
-                if is_set("fail_fast") {
-                    " in place of --fail-fast"
-                } else {
-                    ""
-                }
-            ),
-            _ => format!("The run had {all}, and no timed faults."),
+        (self.is_only_stepped() && self.has_stopped_at_violation()).then(|| {
+            format!(
+                "Stopped at the first violation, in stepped round {}. To search on for other bugs, pass \
+                 --all-findings{instead}.",
+                count(rounds)
+            )
         })
     }
 }

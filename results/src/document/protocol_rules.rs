@@ -24,7 +24,12 @@ impl Results {
     }
 
     pub(crate) fn coverage_sentences(&self) -> Vec<String> {
-        let unstepped = self.no_stepped_rounds.iter().map(|it| line(it));
+        let explained = |it| {
+            line(&format!(
+                "{it} Such rounds search for bugs by ordering messages and timeouts."
+            ))
+        };
+        let unstepped = self.no_stepped_rounds.iter().map(explained);
         let lines = self.coverage_lines().into_iter();
         match self.verdict {
             Outcome::Valid => unstepped
@@ -45,7 +50,7 @@ impl RuleRow {
         let missing = ("sign-unknown", '?');
         let (sign, remark) = match rule.depth() {
             Depth::Enough => (("sign-valid", '✓'), "enough rounds".to_owned()),
-            Depth::Few => (("sign-unknown", '~'), "a few rounds".to_owned()),
+            Depth::Few => (("sign-unknown", '~'), "needs more rounds".to_owned()),
             Depth::Unchecked => (missing, advice(rule)),
             Depth::Untested => (missing, format!("not tested: {}", advice(rule))),
             Depth::Open => (missing, format!("left open: {}", advice(rule))),
@@ -77,17 +82,18 @@ fn lines(rules: &[Coverage]) -> Vec<(&'static str, String)> {
     let missing = having(&[Depth::Unchecked, Depth::Untested]);
     let mut lines = Vec::new();
     if covered + missing.len() > 0 {
-        let all = counted(covered + missing.len(), "protocol rule");
-        let briefly = match having(&[Depth::Few]).len() {
+        let all = counted(covered + missing.len(), "situation");
+        let rare = match having(&[Depth::Few]).len() {
             0 => String::new(),
-            few if few == covered => ", each only briefly".to_owned(),
-            few => format!(", {few} of them only briefly"),
+            1 => "; 1 of those needs more rounds".to_owned(),
+            few => format!("; {few} of those need more rounds"),
         };
-        lines.push(("Covered", format!("{covered} of {all}{briefly}.")));
+        let text = format!("{covered} of {all} that can expose a consensus bug{rare}.");
+        lines.push(("Covered", text));
     }
     if !missing.is_empty() {
-        lines.push(("Not tested", format!("{}.", names(&missing))));
-        lines.extend(cause(&missing));
+        let cause = cause(&missing).unwrap_or_default();
+        lines.push(("Not tested", format!("{}.{cause}", names(&missing))));
     }
     for question in having(&[Depth::Open]) {
         lines.push(("Left open", format!("{} ({}).", question.rule, advice(question))));
@@ -118,7 +124,7 @@ fn names(rules: &[&Coverage]) -> String {
 
 /// The reason and the remedy that most missing rules share, unless they only need more rounds. A system that needs
 /// every node also keeps the search from many situations, whose rules do not know that reason.
-fn cause(missing: &[&Coverage]) -> Option<(&'static str, String)> {
+fn cause(missing: &[&Coverage]) -> Option<String> {
     let needs_every_node =
         |it: &&&Coverage| it.gap.as_ref().and_then(|gap| gap.topic.as_deref()) == Some(Gap::FAILOVER);
     let sharing = |rule: &Coverage| missing.iter().filter(|it| advice(it) == advice(rule)).count();
@@ -130,11 +136,11 @@ fn cause(missing: &[&Coverage]) -> Option<(&'static str, String)> {
         .find(needs_every_node)
         .or(missing.iter().find(is_main))?;
     let label = if sharing(rule) == missing.len() {
-        "Cause"
+        "Reason"
     } else {
-        "Main cause"
+        "Main reason"
     };
-    Some((label, format!("{}.", advice(rule))))
+    Some(format!(" {label} for these gaps: {}.", advice(rule)))
 }
 
 fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
@@ -170,7 +176,7 @@ mod tests {
             Coverage::untested("f", "late", "wait"),
         ]);
         let expected = [
-            "Covered: 2 of 4 protocol rules, 1 of them only briefly.",
+            "Covered: 2 of 4 situations that can expose a consensus bug; 1 of those needs more rounds.",
             "Not tested: c, d.",
             "Left open: f (late; wait).",
         ];
@@ -181,16 +187,19 @@ mod tests {
     fn a_cause_is_named_if_it_explains_most_missing_rules() {
         let [a, b, c] =
             [("a", "why"), ("b", "why"), ("c", "other")].map(|(rule, reason)| row(rule, 0, 0, reason));
-        assert_eq!(sentences(json!([a, b]))[2], "Cause: why; how.");
-        assert_eq!(sentences(json!([c, a, b]))[2], "Main cause: why; how.");
+        assert_eq!(
+            sentences(json!([a, b]))[1],
+            "Not tested: a, b. Reason for these gaps: why; how."
+        );
+        assert_eq!(
+            sentences(json!([c, a, b]))[1],
+            "Not tested: c, a, b. Main reason for these gaps: why; how."
+        );
         let mut failover = row("progress", 0, 0, "these roles need every node");
         failover["gap"]["topic"] = json!(Gap::FAILOVER);
         assert_eq!(
             sentences(json!([a, b, failover]))[1..],
-            [
-                "Not tested: failover, a, b.",
-                "Main cause: these roles need every node; how."
-            ]
+            ["Not tested: failover, a, b. Main reason for these gaps: these roles need every node; how."]
         );
     }
 }

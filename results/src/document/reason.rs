@@ -318,7 +318,9 @@ fn stall_advice(stall: &steps::StallNote) -> String {
             .to_owned();
     }
     let mut advice =
-        "If the system may take longer to recover, raise failover_ms in its descriptor.".to_owned();
+        "This is a liveness bug, unless the system is designed so. If it may take longer to recover, raise \
+                      failover_ms in its descriptor (the TOML file)."
+            .to_owned();
     if stall.lag.is_some() {
         advice += " A member has to catch up without an election, and to keep printing the lines of [[node.agreement]]. If \
                    followers need not catch up by design, add may_lag = true there; their lines are still compared.";

@@ -20,6 +20,7 @@ const ERROR_CHARS_MAX: usize = 140;
 pub fn explanation(results: &Results) -> Vec<Block<'_>> {
     let detail = Block::text(&results.reason.detail);
     let mut blocks = crashes(results);
+    let crash_blocks = blocks.len();
     match results.ground() {
         // The details continue the headline, so nothing may come between them.
         Ground::Error => blocks.insert(0, detail),
@@ -46,6 +47,17 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
             blocks.extend(steps(results).into_iter().chain([detail]))
         }
         Ground::Evidence => blocks.push(Block::Text(results.coverage_sentences())),
+    }
+    // The details of an error or a disagreement continue the headline.
+    let place = match results.ground() {
+        Ground::Error => None,
+        Ground::Finding(finding) if finding.kind == FindingKind::Disagreement => Some(1),
+        // So does the log of a crashed node.
+        _ => Some(crash_blocks),
+    };
+    let introduction = results.introduction();
+    if let Some(place) = place.filter(|_| !introduction.is_empty()) {
+        blocks.insert(place, Block::Text(vec![introduction.join(" ")]));
     }
     // A finding is more urgent than the evidence that did not count.
     let place = if results.verdict == Outcome::Valid {
@@ -82,7 +94,8 @@ fn violation(results: &Results) -> Vec<Block<'_>> {
 
 /// The observations that count neither for nor against the system.
 pub fn set_aside(results: &Results) -> Block<'_> {
-    Block::List("Set aside:".to_owned(), results.set_aside_items())
+    let title = format!("Set aside: {}", results.set_aside_legend());
+    Block::List(title, results.set_aside_items())
 }
 
 /// The story of a stepped round that ends in a finding.
@@ -201,6 +214,9 @@ pub fn figures(results: &Results, is_verbose: bool) -> Vec<(&'static str, String
     }
     if results.verdict != Outcome::Valid {
         figures.extend(quorum(results).map(|quorum| ("quorum", quorum)));
+    }
+    // The search itself makes calls fail, so their errors say nothing about its violation.
+    if results.verdict != Outcome::Valid && !(results.is_only_stepped() && results.has_violating_steps()) {
         let labels = std::iter::once("errors").chain(std::iter::repeat(""));
         figures.extend(labels.zip(errors(results)));
     }

@@ -246,7 +246,10 @@ impl Screen {
         let Some(run) = &results.run else { return };
         let replay = ["replay", directory, "--times", "10"].map(str::to_owned);
         if results.stepped_finding().is_some() && results.files.contains_key("steps") {
-            self.labelled("steps", &format!("{directory}/{STEPS_FILE}, for --schedule"));
+            self.labelled(
+                "steps",
+                &format!("{directory}/{STEPS_FILE}, a regression test for --schedule"),
+            );
             // Steps are deterministic, so one replay is enough.
             self.command("replay", &replay[..2]);
         } else if results.verdict == Outcome::Invalid && results.replays.is_none() && run.replay_of.is_none()

@@ -78,6 +78,7 @@ fn outputs(history: &History, model: Model) -> (Results, Vec<(&'static str, Stri
         redaction: results.redaction(),
     };
     let page = results::report_html(&results, history, Some(&analysis), &coverage, None).unwrap();
+    let page = crate::terms::unlinked(&page);
     // The glossary and the scripts of a report are the same for all causes.
     let paragraphs = page
         .lines()

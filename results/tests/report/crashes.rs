@@ -129,5 +129,5 @@ fn the_share_without_a_quorum_counts_only_the_main_phase() {
         );
     }
     let page = render(&script.phase(10_000, "heal").phase(30_000, "tear-down").history()).2;
-    assert!(page.contains("50 % of the main phase, and 20.0 s outside it"));
+    assert!(crate::terms::unlinked(&page).contains("50 % of the main phase, and 20.0 s outside it"));
 }

@@ -228,7 +228,7 @@ fn an_inapplicable_rule_is_never_shown_as_passed() {
     assert_eq!(check(&results, "worked under faults"), "valid");
     let why = "no majority stayed connected long enough under faults";
     assert!(
-        block.contains(&format!("Not applicable: progress ({why})")),
+        block.contains(&format!("Checks that did not apply: progress ({why})")),
         "{block}"
     );
     let listed = |sign: &str| format!("{sign}</span> <b>progress</b> not applicable: {why}");
@@ -236,7 +236,7 @@ fn an_inapplicable_rule_is_never_shown_as_passed() {
     assert!(page.contains(&format!(
         "<td class=\"sign-none\">–</td><td>progress</td><td>not applicable: {why}"
     )));
-    assert!(results::markdown(&results, None).contains("Not applicable: progress"));
+    assert!(results::markdown(&results, None).contains("Checks that did not apply: progress"));
     let junit = results::junit_xml(&results, None).unwrap();
     assert!(
         junit.contains("skipped=\"1\"") && junit.contains(&format!("<skipped message=\"{why}\"/>")),
@@ -251,7 +251,7 @@ fn an_inapplicable_rule_is_never_shown_as_passed() {
     let (results, block, page) = render(&stuck().history());
     assert_eq!(check(&results, "progress"), "unknown");
     assert!(
-        !block.contains("Not applicable") && page.contains("✕</span> <b>progress</b> no propose"),
+        !block.contains("Checks that did not apply") && page.contains("✕</span> <b>progress</b> no propose"),
         "{block}"
     );
 }

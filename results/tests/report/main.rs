@@ -28,5 +28,6 @@ mod set_aside;
 mod several;
 mod standalone_svg;
 mod stepped;
+mod terms;
 mod transactions;
 mod undecided;

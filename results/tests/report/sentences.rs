@@ -189,7 +189,7 @@ fn frequent_errors_and_late_effects_are_reported() {
     let lines = " errors   2 × timed out\n          2 × n* is not the leader, ask n*\n";
     assert!(block.contains(lines), "{block}");
     let sentence = "At least 1 of 2 updates with an unknown outcome took effect.";
-    assert!(block.contains(sentence) && page.contains(sentence), "{block}");
+    assert!(!block.contains(sentence) && page.contains(sentence), "{block}");
     assert!(page.contains(">timed out</td><td>unknown</td><td>2</td>"));
 }
 

@@ -71,7 +71,7 @@ fn one_violation_per_shape_is_shown_in_full_and_the_rest_refer_to_it() {
 fn a_single_violation_has_no_tabs() {
     let (_, _, page) = render(&several(0));
     assert!(!page.contains("<fieldset class=\"tabs\"") && !page.contains("id=\"others\""));
-    let word = "<dt>like 1</dt>";
+    let word = ">like 1</dt>";
     assert!(!page.contains(word) && render(&several(1)).2.contains(word));
 }
 

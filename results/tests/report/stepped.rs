@@ -77,6 +77,11 @@ fn the_terminal_tells_the_story_and_how_to_replay_it() {
 }
 
 #[test]
+fn the_diagram_links_its_terms() {
+    crate::terms::assert_linked(&documents(&Round::with_faults(Wire::Json)).page);
+}
+
+#[test]
 fn every_kind_of_step_and_of_message_has_its_words() {
     let blocks =
         [Wire::Json, Wire::Binary].map(|wire| in_80_columns(&documents(&Round::with_faults(wire)).results));

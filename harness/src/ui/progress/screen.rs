@@ -47,6 +47,35 @@ pub struct OperationStats {
     pub latency: Option<(Duration, Duration)>,
 }
 
+/// The name of each phase, which `results.json` also has, and the activity that it stands for.
+const ACTIVITIES: [(&str, &str); 10] = [
+    ("steps", "choosing the order of messages and timeouts"),
+    ("shrink", "removing needless steps"),
+    ("restart", "starting a new cluster"),
+    ("run", "running the workload in real time"),
+    ("heal", "restoring the network and the nodes"),
+    ("recover", "waiting until the nodes respond"),
+    ("final", "reading the final state"),
+    ("tear down", "cleaning up"),
+    ("check", "checking the history"),
+    ("report", "writing the results"),
+];
+
+fn activity(phase: &str) -> Option<&'static str> {
+    ACTIVITIES.iter().find(|it| it.0 == phase).map(|it| it.1)
+}
+
+/// The start of a phase as one plain line: `run, 20 s: running the workload in real time`.
+pub fn phase_line(phase: &str, duration: Option<Duration>) -> String {
+    let seconds = duration.map(|it| format!(", {} s", (it.as_secs_f64() * 10.0).round() / 10.0));
+    let activity = activity(phase).map(|it| format!(": {it}"));
+    format!(
+        "{phase}{}{}",
+        seconds.unwrap_or_default(),
+        activity.unwrap_or_default()
+    )
+}
+
 pub fn live_lines(snapshot: &Snapshot, width: usize) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(series) = &snapshot.series {
@@ -121,6 +150,8 @@ fn phase_columns(snapshot: &Snapshot, width: usize) -> Vec<String> {
     }
     if let Some(check) = &snapshot.check {
         columns.extend(check_columns(check));
+    } else if snapshot.duration.is_none() {
+        columns.extend(activity(snapshot.phase).map(str::to_owned));
     }
     columns
 }
@@ -282,6 +313,18 @@ mod tests {
             ],
             ..Snapshot::default()
         }
+    }
+
+    #[test]
+    fn the_line_of_each_phase_says_what_happens() {
+        use history::Phase::{Final, Heal, Recover, Run, TearDown};
+        for phase in [Run, Heal, Recover, Final, TearDown] {
+            assert!(activity(phase.name()).is_some(), "{phase:?}");
+        }
+        assert_eq!(
+            phase_line("run", Some(Duration::from_secs(20))),
+            "run, 20 s: running the workload in real time"
+        );
     }
 
     #[test]

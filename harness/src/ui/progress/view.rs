@@ -7,7 +7,7 @@ use crate::recorder::{Recorder, Tally};
 use checker::Watch;
 use cluster::{Cluster, NodeState};
 use evidence::coverage::quorum;
-use history::Fault;
+use history::{Fault, Phase};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
@@ -48,6 +48,10 @@ impl View {
             check: (phase.name == "check").then(|| self.check.progress()),
             ..Snapshot::default()
         };
+        // The harness itself stops the nodes in these phases, which is no outage.
+        if ["restart", Phase::TearDown.name(), "check", "report"].contains(&phase.name) {
+            return snapshot;
+        }
         let (Some(recorder), Some(cluster)) = (self.recorder.upgrade(), self.cluster.upgrade()) else {
             return snapshot;
         };

@@ -243,7 +243,7 @@ fn the_model_is_inferred_from_proposals_with_flags_or_without_a_value() {
     for path in [flags, place.write("events.csv", events)] {
         let text = place.expect_words(VALID, &format!("check {path}"));
         assert!(
-            text.contains("only the reads show it") && !text.contains("Not applicable"),
+            text.contains("only the reads show it") && !text.contains("did not apply"),
             "{text}"
         );
     }

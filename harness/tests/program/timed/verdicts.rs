@@ -36,6 +36,7 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
         assert!(faults.iter().any(took_effect), "{kind}: {text}");
     }
     let page = place.read("report.html");
+    let page = page.replace("<a class=\"term\" href=\"#term-decree\">decrees</a>", "decrees");
     assert!(
         page.contains(results["reason"]["sentence"].as_str().unwrap()) && !page.contains("NOT LINEARIZABLE")
     );

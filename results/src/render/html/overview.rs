@@ -124,7 +124,7 @@ pub fn draw(
             "on-and-off",
             "quorum on and off",
         ),
-        (main_end.is_some(), "phase", "main phase ends"),
+        (main_end.is_some(), "phase", "workload ends"),
         // Listed last, because there may be no space left if all other entries are present.
         (!primaries.is_empty(), "primary", "primary"),
     ] {

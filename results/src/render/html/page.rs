@@ -30,6 +30,7 @@ use crate::text::{command, count, counted, line, noun, visible};
 use ::evidence::coverage::Coverage;
 use askama::Template;
 use checker::AnyAnalysis;
+use glossary::Glossary;
 use history::History;
 use scope::Scope;
 use shapes::Shapes;
@@ -68,6 +69,7 @@ struct Page<'a> {
     /// Whether another tool wrote the history, so that it may have had faults which the file does not show.
     is_foreign: bool,
     scope: Option<Scope>,
+    glossary: Glossary,
     window: Window,
     overview: Overview,
     operations: EmbeddedOps,
@@ -181,6 +183,7 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
         has_times: axis_unit.is_none(),
         is_foreign: history.header.is_none() && run.is_none(),
         scope: Scope::new(results),
+        glossary: Glossary::default(),
         window,
         overview: match axis_unit {
             Some(unit) => overview::draw_untimed(history, window, unit, &faults, &members),
@@ -242,12 +245,7 @@ impl Page<'_> {
     fn details(&self) -> Vec<String> {
         let results = self.results;
         if self.scope.is_some() {
-            let in_scope = results.stepped_sentence();
-            return results
-                .conditions()
-                .into_iter()
-                .filter(|it| Some(it) != in_scope.as_ref())
-                .collect();
+            return results.conditions();
         }
         let details = match results.ground() {
             // The page lists the failed rules, which precede the last detail.
@@ -261,7 +259,9 @@ impl Page<'_> {
             }
         };
         let details = details.into_iter().map(|sentence| visible(sentence, 600));
-        let all = details.chain(results.circumstances());
+        // A diagram of steps has the introduction above it.
+        let introduction = self.introduction().filter(|_| self.stepped.is_none());
+        let all = details.chain(introduction).chain(results.circumstances());
         let all = all.chain(
             results
                 .search_summary()
@@ -270,10 +270,17 @@ impl Page<'_> {
         all.chain(results.coverage_sentences()).collect()
     }
 
-    /// The circumstances that a page with a [`Scope`] shows further down.
+    /// Says how stepped rounds test. Without them, the link to the glossary suffices for a decree.
+    fn introduction(&self) -> Option<String> {
+        let sentences = self.results.stepped_rounds.map(|_| self.results.introduction())?;
+        (!sentences.is_empty()).then(|| sentences.join(" "))
+    }
+
+    /// The figures that do not qualify the verdict. They include the circumstances that a [`Scope`] has no room for.
     fn statistics(&self) -> Vec<String> {
         let (mut sentences, above) = (self.results.circumstances(), self.results.conditions());
         sentences.retain(|it| self.scope.is_some() && !above.contains(it));
+        sentences.extend(self.results.unknown_updates.and_then(|it| it.sentence()));
         sentences
     }
 

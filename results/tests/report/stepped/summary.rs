@@ -33,7 +33,8 @@ fn documents(history: &history::History, schedule: Value) -> (Results, String, S
     assert!(SCHEMA.is_valid(&serde_json::to_value(&results).unwrap()));
     let block = final_block(&results, None, BlockOptions::PLAIN);
     let page = report_html(&results, history, Some(&analysis), &coverage, None).unwrap();
-    (results, block, page)
+    crate::terms::assert_linked(&page);
+    (results, block, crate::terms::unlinked(&page))
 }
 
 #[test]
@@ -84,7 +85,9 @@ fn the_time_limit_covers_the_stepped_rounds_and_the_main_phase() {
         "{whole}"
     );
     assert!(
-        whole.contains("1 stepped round took the first 39.0 s."),
+        whole.contains(
+            "1 stepped round took the first 39.0 s, and the rest ran in real time. In a stepped round,"
+        ),
         "{whole}"
     );
     assert!(block(50_000).contains("Ran 49.0 s of 60 s."));
@@ -102,7 +105,7 @@ fn a_replayed_step_file_without_a_violation_says_so() {
     assert!(!page.contains("quorum lost") && !page.contains("No faults were injected"));
     let (_, block, _) = documents(&history, Value::Null);
     assert!(
-        block.contains("The run had 1 stepped round, and no timed faults."),
+        block.contains("The run had 1 stepped round, and no part in real time."),
         "{block}"
     );
 }
@@ -232,7 +235,7 @@ fn a_valid_run_names_its_rules_and_leaves_the_counts_of_the_search_to_the_verbos
     let (table, _) = table.split_once("</dl>").unwrap();
     for text in [table, &block] {
         assert!(
-            text.contains("1 of 2 protocol rules.") && !text.contains("walks"),
+            text.contains("1 of 2 situations that can expose a consensus bug.") && !text.contains("walks"),
             "{text}"
         );
     }

@@ -85,9 +85,9 @@ impl Need {
     pub(crate) fn gap(self) -> Gap {
         const DESCRIBE: &str = "`harness docs stepped-rounds` says what to add to the descriptor";
         match self {
-            Need::Crashes => Gap::new("no node may be killed", "add `kill` to --nemesis").about("restarts"),
+            Need::Crashes => Gap::new("the run has no kills", "add `kill` to --nemesis").about("restarts"),
             Need::PowerFailures => {
-                Gap::new("no node may lose power", "add `disk` to --nemesis").about("power failures")
+                Gap::new("the run has no power failures", "add `disk` to --nemesis").about("power failures")
             }
             Need::Duplicates => {
                 Gap::new("it needs duplicates", "add `packet` to --nemesis").about("duplicated datagrams")

@@ -9,7 +9,7 @@ const ENOUGH_ROUNDS: usize = 5;
 
 /// `rounds` is the number of rounds in which a check has passed.
 pub(super) fn rows(rounds: usize, report: &SearchReport, options: &Options) -> Vec<Coverage> {
-    const RULE: &str = "progress without a minority";
+    const RULE: &str = "progress while a minority is unreachable";
     let untested = |reason, remedy| Coverage {
         gap: Some(Gap::new(reason, remedy)),
         ..Coverage::counted(RULE, 0, 0, ENOUGH_ROUNDS)

@@ -13,8 +13,8 @@ use crate::trace::{Hold, SavePlace, Trace};
 
 /// The name and the text of each rule, and its rounds. The benchmark has no mutant that saves, so these are not calibrated.
 const RULES: [(&str, &str, usize); 2] = [
-    ("interrupted-save", "a crash in the middle of a save", 5),
-    ("slow-save", "input during a save", 15),
+    ("interrupted-save", "a crash while a node saves its state", 5),
+    ("slow-save", "input while a node saves its state", 15),
 ];
 const BYPASSES_MAX: usize = 5;
 const NAMED_FILES_MAX: usize = 5;

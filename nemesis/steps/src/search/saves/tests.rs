@@ -179,7 +179,7 @@ fn coverage_names_an_untried_place_and_a_missing_fault() {
         reason(&places, true),
         "not tried at 2 places, such as writing state"
     );
-    assert_eq!(reason(&places, false), "no node may be killed");
+    assert_eq!(reason(&places, false), "the run has no kills");
     places.rounds = [100, FUTILE_ROUNDS];
     assert_eq!(places.coverage(&options(true))[1].depth(), Depth::Untested);
     trials(&mut places, &options(true), 5);

@@ -105,7 +105,7 @@ mod tests {
             span("disturbed", "disk", false),
             span("disturbed", "clock", false),
         ]);
-        texts.extend(["no quorum", "quorum on and off", "main phase ends"].map(str::to_owned));
+        texts.extend(["no quorum", "quorum on and off", "workload ends"].map(str::to_owned));
         let all: f64 = texts
             .iter()
             .map(|text| SAMPLE + text_width(text, 11.0) + GAP)

@@ -23,16 +23,19 @@ impl Scope {
             .by_f
             .iter()
             .map(|(f, row)| format!("{} of `{f}`", counted(row.ok + row.fail + row.info, "call")));
-        let system = summary::system(results).map_or(String::new(), |system| format!("{system}: "));
+        let system = summary::system(results).map_or(String::new(), |system| format!(" System: {system}."));
         let checked = format!(
-            "{system}the responses to {}.",
+            "The responses to {}.{system}",
             listed(&Vec::from_iter(calls), "and")
         );
         let time = results
             .phase_s(STEPS)
             .map_or(String::new(), |time_s| format!(" for {time_s:.1} s"));
-        let stepped = format!("The harness chose the order of all messages and timeouts{time}, in {search}.");
-        let timed = if results.is_only_stepped() || results.reason.detail.is_empty() {
+        let stepped =
+            format!("The harness chose the order of all messages, timeouts and faults{time}, in {search}.");
+        let timed = if results.is_only_stepped() {
+            "None; the nodes never ran in real time.".to_owned()
+        } else if results.reason.detail.is_empty() {
             "None.".to_owned()
         } else {
             let mut faults = results.reason.detail.join(" ");

@@ -67,7 +67,7 @@ pub(super) static RULES: [LogRule; 32] = {
         LogRule {
             rule: Rule {
                 name: "rival-removals",
-                text: "a leader change during a removal",
+                text: "a leader change during the removal of a member",
                 needs: &[Need::Members],
                 enough: 20,
             },
@@ -77,7 +77,7 @@ pub(super) static RULES: [LogRule; 32] = {
         LogRule {
             rule: Rule {
                 name: "late-transfer",
-                text: "a transfer that arrives late",
+                text: "a leadership transfer that arrives late",
                 needs: &[Need::Transfers],
                 enough: 20,
             },
@@ -147,7 +147,7 @@ pub(super) static RULES: [LogRule; 32] = {
         LogRule {
             rule: Rule {
                 name: "abandoned-transfer",
-                text: "a transfer that is given up",
+                text: "an abandoned leadership transfer",
                 needs: &[Need::Transfers],
                 enough: 20,
             },
@@ -282,7 +282,7 @@ pub(super) static RULES: [LogRule; 32] = {
         LogRule {
             rule: Rule {
                 name: "hearsay",
-                text: "a leader that has only caught up on a write",
+                text: "a new leader that got a committed write late",
                 needs: &[],
                 enough: 20,
             },
@@ -368,7 +368,7 @@ pub(super) static RULES: [LogRule; 32] = {
         LogRule {
             rule: Rule {
                 name: "walk",
-                text: "an open write and late requests across two takeovers",
+                text: "an uncommitted write and delayed messages during two leader changes",
                 needs: &[],
                 enough: 20,
             },
