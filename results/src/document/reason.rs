@@ -317,22 +317,35 @@ fn stall_advice(stall: &steps::StallNote) -> String {
                 for a random, growing time (a back-off) before it retries."
             .to_owned();
     }
-    let mut advice =
-        "This is a liveness bug, unless the system is designed so. If it may take longer to recover, raise \
-                      failover_ms in its descriptor (the TOML file)."
-            .to_owned();
+    let mut sentences = vec!["This is a liveness bug, unless the system is designed so."];
     if stall.lag.is_some() {
-        advice += " A member has to catch up without an election, and to keep printing the lines of [[node.agreement]]. If \
-                   followers need not catch up by design, add may_lag = true there; their lines are still compared.";
-    } else if !stall.silent.is_empty() {
-        advice += " If it needs more nodes by design, set tolerated_failures; 0 means that it needs all. Nodes without a vote, \
-                   such as learners, need a role with votes = false.";
+        sentences.push(
+            "A member has to catch up without an election, and to keep printing the lines of [[node.agreement]]. If \
+             followers need not catch up by design, add may_lag = true there; their lines are still compared.",
+        );
+    } else {
         if stall.follows_restart {
-            advice += " If a restarted node first has to recover from its peers, the restart is one failure too many: test \
-                       with --nemesis partition, and separately with --nemesis kill:one.";
+            sentences.push(
+                "If a restarted node first has to recover from its peers by design, these restarts are too many failures. \
+                 Then test twice: with --nemesis partition, which searches without restarts, and with --steps off --nemesis \
+                 kill:one, which restarts one node at a time but has no stepped rounds.",
+            );
+        }
+        if !stall.silent.is_empty() {
+            sentences.push(
+                "If the system needs more nodes by design, set tolerated_failures; 0 means that it needs all, so that \
+                 failovers need not succeed. Nodes without a vote, such as learners, need a role with votes = false.",
+            );
         }
     }
-    advice
+    // Restarted nodes that hear each other have had jumps of their clocks too, so more time does not help them.
+    let may_need_time = stall.lag.is_some() || !stall.follows_restart || !stall.silent.is_empty();
+    let more_time = format!(
+        "Raise failover_ms in the descriptor (the TOML file) only if the system may need more than {} to recover.",
+        text::took(stall.elapsed_ms as f64 / 1000.0)
+    );
+    sentences.extend(may_need_time.then_some(more_time.as_str()));
+    sentences.join(" ")
 }
 
 /// Mentions the first crash after the violation. If a crash that shows a bug may have caused the violation, that

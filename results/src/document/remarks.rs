@@ -15,6 +15,10 @@ pub fn all(results: &Results, checked: Checked<'_>, crashes: &[Crash]) -> Vec<St
         (checked.info, checked.history, checked.analysis, checked.coverage);
     let (verdict, rules) = (results.verdict, &results.coverage.evidence);
     let remarks = [
+        // A finding has no advice, but may have this cause.
+        evidence::LoopbackCall::of(history)
+            .filter(|_| results.advice.is_empty())
+            .map(|call| format!("Warning: {}", text::visible(&format!("{call}."), 800))),
         time_limit_remark(analysis),
         ignored_rules_remark(history, checked.strictness, rules).filter(|_| verdict == Outcome::Valid),
         results
