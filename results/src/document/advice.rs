@@ -88,6 +88,14 @@ impl AdviceRow {
         let Some(info) = &results.run else {
             return Vec::new();
         };
+        // The calls between the programs have not arrived, so any other advice would be a guess.
+        if let Some(call) = evidence::LoopbackCall::of(history).filter(|_| !failed.is_empty()) {
+            return vec![AdviceRow::new(
+                "localhost",
+                format!("{}.", call.finding),
+                call.remedy,
+            )];
+        }
         let info = &info.redacted();
         let run = Run {
             results,

@@ -40,6 +40,7 @@ fn a_node_that_calls_its_peer_on_localhost_is_searched_after_the_advice() {
         let arguments = format!("{path} --network {network} {SEARCH}");
         let text = words_of_test(&place, &arguments);
         assert!(text.contains(KEY) && !text.contains("Unix sockets"), "{text}");
+        assert_eq!(place.results()["advice"][0]["cause"], "localhost", "{text}");
 
         let key = hint.split('`').nth(1).unwrap();
         let port = hint.rsplit(' ').next().unwrap();
@@ -62,13 +63,15 @@ fn a_failed_start_a_command_and_a_hook_get_the_key_too() {
     require(&[NAMESPACES, PYTHON]);
     let call = r#"['bash', '-c', 'exec 3<>/dev/tcp/127.0.0.1/{port}']"#;
     let correct = forwarding("{first}", "");
+    let impatient = |text: &str| text.replace("ready.log", "ready.timeout_ms = 3000\nready.log");
     let cases = [
-        forwarding("127.0.0.2", "needs-first").replace(
-            "ports = ['500{index}']",
-            "ports = ['500{index}', '600{index}']\nready.timeout_ms = 4000",
-        ),
+        impatient(&forwarding("127.0.0.2", "needs-first"))
+            .replace("ports = ['500{index}']", "ports = ['500{index}', '600{index}']"),
         correct.replace(r#"send = "GET {key}\n""#, &format!("command = {call}")),
-        format!("{correct}\n[[node.hook]]\non = 'setup'\ncommand = {call}"),
+        format!(
+            "{}\n[[node.hook]]\non = 'setup'\ncommand = {call}",
+            impatient(&correct)
+        ),
     ];
     two_at_a_time(cases, |descriptor| {
         let place = Place::new();
