@@ -11,6 +11,7 @@ mod examples;
 mod grpc;
 mod lang;
 mod own_model;
+mod ports;
 mod protocol;
 mod questions;
 mod start;

@@ -9,8 +9,8 @@ public class Client {
     /** Sends a request to your system over a new connection. Returns the status and the body. */
     static String[] request(Socket node, int timeoutMs, String method, String key, String body) throws IOException {
         node.setSoTimeout(timeoutMs);
-        String head = method + " /keys/" + key + " HTTP/1.0\r\nContent-Length: " + body.getBytes(UTF_8).length;
-        node.getOutputStream().write((head + "\r\n\r\n" + body).getBytes(UTF_8));
+        String head = method + " /keys/" + key + " HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: ";
+        node.getOutputStream().write((head + body.getBytes(UTF_8).length + "\r\n\r\n" + body).getBytes(UTF_8));
         String[] response = new String(node.getInputStream().readAllBytes(), UTF_8).split("\r\n\r\n", 2);
         String length = "Content-Length: " + response[response.length - 1].getBytes(UTF_8).length;
         if (response[0].lines().noneMatch(length::equalsIgnoreCase)) throw new IOException("incomplete response");
@@ -18,11 +18,11 @@ public class Client {
     }
 
     /** Executes an operation. Returns its outcome and further JSON fields. */
-    static String invoke(String ip, int timeoutMs, String f, String key, String value) {
+    static String invoke(String ip, int port, int timeoutMs, String f, String key, String value) {
         if (!Set.of("read", "write", "cas").contains(f)) return "\"fail\"";
         try (Socket node = new Socket(Proxy.NO_PROXY)) {
             try {
-                node.connect(new InetSocketAddress(ip, 8000), timeoutMs);
+                node.connect(new InetSocketAddress(ip, port), timeoutMs);
             } catch (IOException error) { // Nothing was sent, so the operation never takes effect.
                 return "\"fail\",\"error\":\"connect: " + error.getClass().getName() + '"';
             }
@@ -45,6 +45,7 @@ public class Client {
     }
 
     public static void main(String[] arguments) {
+        int port = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 8000;
         Scanner lines = new Scanner(System.in, UTF_8);
         String start = lines.nextLine();
         int timeoutMs = Integer.parseInt(field("deadline_ms", start)) / 2;
@@ -52,7 +53,7 @@ public class Client {
         while (lines.hasNextLine()) {
             String line = lines.nextLine();
             String f = field("f", line), key = field("key", line), value = field("value", line);
-            String outcome = invoke(field("ip", start), timeoutMs, f, key, value);
+            String outcome = invoke(field("ip", start), port, timeoutMs, f, key, value);
             System.out.println("{\"id\":" + field("id", line) + ",\"type\":" + outcome + "}");
         }
     }

@@ -15,8 +15,7 @@ import (
 var methods = map[string]string{`"read"`: "GET", `"write"`: "PUT", `"cas"`: "POST"} // HTTP methods of your system.
 
 func main() {
-	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	var start map[string]any
+	in, out, start := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout), map[string]any{}
 	if err := in.Decode(&start); err != nil {
 		panic(err)
 	}
@@ -26,7 +25,7 @@ func main() {
 		Transport:     &http.Transport{DisableKeepAlives: true}}
 	out.Encode(map[string]any{"ready": true})
 	for op := map[string]json.RawMessage{}; in.Decode(&op) == nil; {
-		url := fmt.Sprintf("http://%s:8000/keys/%s", start["ip"], op["key"])
+		url := fmt.Sprintf("http://%s:%s/keys/%s", start["ip"], append(os.Args, "8000")[1], op["key"]) // The port is the argument.
 		result, document, err := invoke(client, string(op["f"]), url, op["value"])
 		outcome := map[string]any{"id": op["id"], "type": result, "error": fmt.Sprint(err)}
 		if string(op["f"]) == `"read"` && result == "ok" {
@@ -44,6 +43,7 @@ func invoke(client *http.Client, f, url string, value []byte) (result string, do
 	if err != nil || methods[f] == "" {
 		return "fail", nil, fmt.Errorf("unknown operation %s: %v", f, err)
 	}
+	request.Header.Set("Content-Type", "application/json")
 	response, err := client.Do(request)
 	if dial := new(net.OpError); errors.As(err, &dial) && dial.Op == "dial" {
 		return "fail", nil, err // Nothing was sent, so the operation never takes effect.

@@ -1,12 +1,11 @@
 //! A client program for the harness. `harness docs client-programs` describes the protocol.
 use std::io::{Error, Read, Write, stdin};
-use std::net::{IpAddr, TcpStream};
-use std::time::Duration;
+use std::{env::args, net::IpAddr, net::TcpStream, time::Duration};
 
 /// Sends a request to your system. Returns the status and the body, or the outcome of an error:
 /// `fail` if nothing was sent, otherwise `info`, because the operation may take effect.
 fn request(ip: IpAddr, wait: Duration, msg: &str) -> Result<(u16, String), (&'static str, Error)> {
-    let node = (ip, 8000).into();
+    let node = (ip, args().nth(1).map_or(8000, |it| it.parse().unwrap())).into();
     let mut connection = TcpStream::connect_timeout(&node, wait).map_err(|err| ("fail", err))?;
     let info = |err| ("info", err);
     connection.set_read_timeout(Some(wait)).map_err(info)?;
@@ -29,8 +28,9 @@ fn invoke(ip: IpAddr, wait: Duration, f: &str, key: &str, value: &str) -> (&'sta
         ("\"cas\"", Some((old, new))) => ("POST", format!(r#"{{"old":{old},"new":{new}}}"#)),
         _ => return ("fail", String::new()), // Unknown operation.
     };
-    let head = format!("{method} /keys/{key} HTTP/1.0\r\nContent-Length:");
-    match request(ip, wait, &format!("{head} {}\r\n\r\n{body}", body.len())) {
+    let head = format!("{method} /keys/{key} HTTP/1.0\r\nContent-Type: application/json");
+    let message = format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+    match request(ip, wait, &message) {
         Ok((200, value)) if method == "GET" => ("ok", format!(r#","value":{value}"#)),
         Ok((200, _)) => ("ok", String::new()),
         Ok((409, _)) if method == "POST" => ("mismatch", String::new()),

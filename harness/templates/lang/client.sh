@@ -2,6 +2,8 @@
 # A client program for the harness. `harness docs client-programs` describes the protocol.
 # Requires curl.
 
+port=${1:-8000}
+
 # field NAME LINE: prints a field of a JSON line: a number, a quoted string, a list or null.
 field() {
     [[ $2 =~ \"$1\":(\[[^]]*\]|\"[^\"]*\"|[^,}]*) ]] && printf '%s' "${BASH_REMATCH[1]}"
@@ -23,7 +25,7 @@ failed() {
 request() {
     local response
     response=$(curl --disable --silent --noproxy '*' --max-time "$seconds" --request "$1" ${3:+--data-raw "$3"} \
-        --write-out '\n%{http_code}' "http://$ip:8000/keys/$2") || return $?
+        --header 'Content-Type: application/json' --write-out '\n%{http_code}' "http://$ip:$port/keys/$2") || return $?
     status=${response##*$'\n'} body=${response%$'\n'*}
 }
 

@@ -5,6 +5,7 @@
 //! speak HTTP, gRPC, RESP, SQL or text need no client program. The templates are in `templates/lang/`.
 
 use super::grpc::{self, Project};
+use super::ports::Ports;
 use super::text::{self, Channel};
 use super::{protocol, start, write_new};
 use crate::cli::{InitOptions, Language};
@@ -17,8 +18,6 @@ use std::path::{Path, PathBuf};
 const DESCRIPTOR: &str = include_str!("../../../templates/lang/system.toml");
 const SERVER: &str = include_str!("../../../templates/lang/server.py");
 
-/// The port of a node without `--port` and `--ready`.
-pub const DEFAULT_PORT: &str = "7000";
 /// The content of `[node.ready]` without `--ready`.
 const READY_BY_PORT: &str = "# By default: the node has opened its first port. To wait for a line of its output instead:\n\
                              # log = \"listening\"";
@@ -274,14 +273,12 @@ fn descriptor(client: Client, project: &Project, options: &InitOptions) -> Resul
         .iter()
         .any(|word| word.contains("{peers}") || word.contains("{others}"));
     let command: Vec<String> = command.iter().map(|word| quoted(word)).collect();
-    let port = match ready {
-        "" => Some(options.port.as_deref().unwrap_or(DEFAULT_PORT)),
-        url => port(url),
-    };
-    let is_on_localhost = ["://localhost:", "://127.0.0.1:"]
-        .iter()
-        .any(|host| ready.contains(host));
-    let localhost = if is_on_localhost { "\nlocalhost = true" } else { "" };
+    let start = options.start.as_deref().unwrap_or_default();
+    let ports = Ports::draft(start, ready, options.port.as_deref().or(port(ready)));
+    let port = ports.all.first().map(String::as_str);
+    let nodes = ports
+        .node_count
+        .map_or(String::new(), |count| format!("\nnodes = {count}"));
     let mut tables = String::new();
     if has_peers {
         tables +=
@@ -317,16 +314,10 @@ fn descriptor(client: Client, project: &Project, options: &InitOptions) -> Resul
     let text = DESCRIPTOR
         .replace("{workloads}", &workloads)
         .replace("{name}", &quoted(&name))
-        .replace(
-            "{ports}",
-            &format!(
-                "[{}]{localhost}",
-                port.map(protocol::port_value).unwrap_or_default()
-            ),
-        )
+        .replace("{ports}", &ports.to_toml())
         .replace("{tables}", &tables)
         .replace("{ready}", &ready)
-        .replace("{description}", &(quoted(description) + &project.keys()))
+        .replace("{description}", &(quoted(description) + &nodes + &project.keys()))
         .replace("{command}", &format!("[{}]", command.join(", ")));
     System::parse_in(
         &options.directory.to_string_lossy(),
@@ -342,8 +333,13 @@ const REDIS: &str = "redis-server --bind {ip} --port 6379 --protected-mode no --
 
 fn workloads(client: Client, options: &InitOptions, is_example: bool, port: Option<&str>) -> Result<String> {
     let workload = options.clients_do.as_deref();
+    let end = if is_example || port.is_none() {
+        "]"
+    } else {
+        r#", "{port}"]"#
+    };
     let command = match client {
-        Client::Program { command, .. } => command.replace(
+        Client::Program { command, .. } => command.replace(']', end).replace(
             "{dir}",
             format!("{{dir}}/{}", options.programs).trim_end_matches('/'),
         ),

@@ -110,6 +110,11 @@ fn request(kind: &Kind, function: &str, port: &str) -> String {
         "cas" => "body = '{\"old\": {old}, \"new\": {new}}'\n",
         _ => "body = '{\"value\": {value}}'\n",
     };
+    let headers = if body.is_empty() {
+        ""
+    } else {
+        "headers = { content-type = \"application/json\" }\n"
+    };
     let value = if kind.returning.contains(&function) {
         ", value = \"/value\""
     } else {
@@ -124,7 +129,7 @@ fn request(kind: &Kind, function: &str, port: &str) -> String {
     let method = if function == "read" { "GET" } else { "POST" };
     let name = kind.name;
     format!(
-        "\n[workload.{name}.{function}]\nmethod = \"{method}\"\nurl = \"http://{{ip}}:{port}/{name}/{{key}}/{function}\"\n{body}\
+        "\n[workload.{name}.{function}]\nmethod = \"{method}\"\nurl = \"http://{{ip}}:{port}/{name}/{{key}}/{function}\"\n{headers}{body}\
          answers = [\n  {{ status = 200, outcome = \"ok\"{value} }},\n  {{ status = {failed}, outcome = \"fail\" }},\n]\n"
     )
 }

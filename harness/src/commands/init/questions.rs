@@ -2,7 +2,7 @@
 //! question is repeated, up to a limit.
 
 use super::grpc::Project;
-use super::lang::DEFAULT_PORT;
+use super::ports::Ports;
 use crate::cli::{InitOptions, Language, parse_workload};
 use crate::plan::workload;
 use anyhow::{Result, anyhow, bail};
@@ -58,13 +58,11 @@ pub fn ask_missing(
         Some(Language::Grpc | Language::Text | Language::Command | Language::Terminal)
     ) {
         let question = "Port on which a node listens? {index} is the number of the node";
-        options.port = Some(ask(
-            question,
-            options.port.as_deref().unwrap_or(DEFAULT_PORT),
-            answers,
-            screen,
-            |answer| Ok(answer.to_owned()),
-        )?);
+        let start = options.start.as_deref().unwrap_or_default();
+        let drafted = Ports::draft(start, "", options.port.as_deref());
+        options.port = Some(ask(question, &drafted.all[0], answers, screen, |answer| {
+            Ok(answer.to_owned())
+        })?);
     } else if options.ready.is_none() && options.port.is_none() {
         options.ready = Some(ask_ready_url(options.lang, answers, screen)?);
     }

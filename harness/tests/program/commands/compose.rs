@@ -36,7 +36,11 @@ fn operations_are_written_in_the_requested_language() {
             "sql",
             "url = \"postgres://root@{ip}:26257/defaultdb\"",
         ),
-        ("etcd", "python", "client = [\"python3\", \"{dir}/client.py\"]"),
+        (
+            "etcd",
+            "python",
+            "client = [\"python3\", \"{dir}/client.py\", \"{port}\"]",
+        ),
         ("own", "http", "url = \"http://{ip}:7000/register/{key}/read\""),
     ] {
         let output = init(

@@ -218,6 +218,37 @@ fn a_new_descriptor_is_valid_or_not_written() {
 }
 
 #[test]
+fn a_descriptor_has_the_ports_of_its_arguments_and_declares_json() {
+    for (language, line) in [
+        (
+            "http",
+            "headers = { content-type = \"application/json\" }\nbody = ",
+        ),
+        ("python", r#"client = ["python3", "{dir}/client.py", "{port}"]"#),
+    ] {
+        let place = Place::new();
+        let directory = place.directory.path().to_str().unwrap();
+        let start = "db {index} --peers 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003";
+        let output = place.run(&[
+            "init",
+            directory,
+            "--lang",
+            language,
+            "--start",
+            start,
+            "--port",
+            "525{index}",
+        ]);
+        assert_eq!(output.status.code(), Some(0), "{}", err(&output));
+        let text = fs::read_to_string(place.directory.path().join("system.toml")).unwrap();
+        let ports = r#"ports = ["525{index}", "800{index}"]"#;
+        for line in [line, ports, "\nlocalhost = true\n", "\nnodes = 3\n"] {
+            assert!(text.contains(line), "{line}: {text}");
+        }
+    }
+}
+
+#[test]
 fn the_files_of_a_project_do_not_stop_init() {
     for (language, own, command) in [("python", "client.py", "client.py"), ("go", "client", "client")] {
         let place = Place::new();
