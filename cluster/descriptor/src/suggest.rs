@@ -10,11 +10,16 @@ const TYPOS_MAX: usize = 2;
 
 /// Returns the known name that is most similar to `name`, if any is similar enough.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    // Jaro-Winkler prefers a prefix, such as `node` for `nodez`, to a name with one wrong letter.
+    let has_one_wrong_letter = |candidate| strsim::hamming(name, candidate) == Ok(1);
     known
         .into_iter()
         .map(|candidate| (strsim::jaro_winkler(name, candidate), candidate))
         .filter(|(similarity, _)| *similarity > SIMILARITY_MIN)
-        .max_by(|a, b| a.0.total_cmp(&b.0))
+        .max_by(|a, b| {
+            let by_letter = has_one_wrong_letter(a.1).cmp(&has_one_wrong_letter(b.1));
+            by_letter.then(a.0.total_cmp(&b.0))
+        })
         .map(|(_, candidate)| candidate)
 }
 
@@ -92,6 +97,7 @@ mod tests {
     #[test]
     fn a_typo_gets_a_suggestion_and_nonsense_does_not() {
         assert_eq!(nearest("partiton", ["kill", "partition"]), Some("partition"));
+        assert_eq!(nearest("nodez", ["nodes", "node"]), Some("nodes"));
         assert_eq!(nearest("xyzzy", ["kill", "partition"]), None);
         assert_eq!(typo_of("SORE", ["NODE", "STORE"]), Some("STORE"));
         assert_eq!(typo_of("BUILD_ID", ["BUGS", "STORE"]), None);

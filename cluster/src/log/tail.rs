@@ -72,8 +72,10 @@ fn last_errors<'a>(lines: &[Line<'a>], max: usize) -> Vec<Line<'a>> {
     errors
 }
 
+/// A stack frame is no error line, although the name of its function may contain `Error`.
 fn is_error_line(line: &str) -> bool {
-    Severity::of(line) >= Severity::Error
+    let is_frame = line.starts_with(char::is_whitespace) && line.trim_start().starts_with("at ");
+    !is_frame && Severity::of(line) >= Severity::Error
 }
 
 /// Reads the end of a file, starting at a line boundary.
@@ -142,6 +144,9 @@ mod tests {
             last_lines(&path, 0, 4),
             ["FATAL: no disk", "at a", "at b", "at c"]
         );
+        let node = "1 Error: listen\n2     at a\n3     at emitErrorNT (node:net:1)\n4 Node.js v20\n";
+        std::fs::write(&path, node).unwrap();
+        assert_eq!(last_lines(&path, 0, 2), ["Error: listen", "Node.js v20"]);
         let log = "1 ERROR 7: full\n1 FATAL: no disk\n2 FATAL: no disk\n3 a\n4 b\n5 c\n6 d\n";
         std::fs::write(&path, log).unwrap();
         assert_eq!(
