@@ -18,8 +18,9 @@ const SHORT_WAIT: Duration = Duration::from_secs(3);
 const TOLERANCE: Duration = Duration::from_millis(1500);
 
 const NO_SUCCESSOR: &str = "if the nodes cannot vote yet when they are ready, let [node.ready] wait for \
-                            that. If a failover takes longer, set `failover_ms`. If the system has none, \
-                            inject faults only into the other nodes";
+                            that. If a failover takes longer, set `failover_ms`; a test then reports only longer \
+                            stalls. If the system has none, inject faults only into the other nodes, as with \
+                            --nemesis kill:n2, which has no stepped rounds";
 
 /// Why there is no failover to check. `None` if there is one.
 pub fn obstacle(target: &Target) -> Option<&'static str> {
@@ -88,7 +89,8 @@ pub async fn check(
     );
     if took > testbed.failover + TOLERANCE + target.timeout {
         let hint = format!(
-            "a test would count this as a standstill; put failover_ms = {} above the first table of the descriptor",
+            "if failovers take this long, put failover_ms = {} above the first table of the descriptor; \
+             a test then reports only longer stalls",
             (took.as_secs() + 1) * 1500
         );
         report.warn(&line, &Evidence::default().hints(vec![hint]));

@@ -31,7 +31,7 @@ const CLOCK_EXIT: &str = "it exited during a clock fault. To exempt a helper pro
 /// Hint for acknowledged updates that were lost in a kill.
 const DATA_LOST: &str = "acknowledged data is gone after the kill: sync it to {data} before the acknowledgement, and read it at \
                          the next start. A system that keeps everything in memory fails here by design, and in `harness test \
-                         --nemesis kill`; test it with other faults";
+                         --nemesis kill`; test it with other faults, such as --nemesis partition,pause, which test no restart";
 
 /// Hint for an update that succeeded although all other nodes were paused.
 const ACKNOWLEDGED_ALONE: &str = "the node acknowledges an update that no other node has, so a failover can lose it. If the \

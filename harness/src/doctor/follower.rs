@@ -24,7 +24,7 @@ pub fn is_refusal(exchange: &Exchange) -> bool {
 pub fn hint(condition: &str) -> String {
     format!(
         "this node is not the leader. If it never forwards a refused request, add {{ {condition}, outcome = \"fail\" }} to \
-         `answers`, and served_by = \"primary\" to the workload if it refuses reads, too"
+         `answers`, and served_by = \"primary\" to the workload if it refuses reads, too; the other nodes then need not serve reads"
     )
 }
 

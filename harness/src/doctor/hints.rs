@@ -19,7 +19,7 @@ use crate::client::{Exchange, Failure};
 use cluster::{Hindrance, ReadinessError, StartError};
 use history::{Event, EventType};
 use protocols::CompletionKind;
-use results::document::advice::suggestion::{Meaning, Response};
+use results::document::advice::suggestion::{Meaning, Response, is_transport_error};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -34,6 +34,9 @@ const NO_SUCH_TABLE: [&str; 2] = ["42P01", "1146 "];
 
 const SUSPECT_RULES: &str = "first check the rules that matched: if the response to the update or to this read is a refusal or \
                              a redirect, it must not count as ok. Exclude it from its rule with `where` or `match`";
+
+const NO_RESULT: &str = "this response reports a failed call, so it is no result and needs no rule: check the request, the \
+                         address and the port that the program calls, and the node's log";
 
 /// An operation with an unexpected outcome.
 pub struct Mismatch<'a> {
@@ -50,6 +53,8 @@ pub struct Mismatch<'a> {
     pub is_program: bool,
     /// Whether the request is a text or a command.
     pub is_text: bool,
+    /// Whether another request of this function has returned a value, which shows that requests reach the node.
+    pub has_worked: bool,
     /// The TCP addresses on which the node listens.
     pub listening: &'a BTreeSet<SocketAddr>,
 }
@@ -234,6 +239,14 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
     if let Some(hint) = grpc::for_response(mismatch) {
         return vec![hint];
     }
+    let is_understood = completion.kind != EventType::Info
+        || exchange
+            .rule
+            .as_ref()
+            .is_some_and(|rule| rule.outcome != CompletionKind::Ok);
+    if !is_understood && has_no_result(exchange) && !follower::is_refusal(exchange) {
+        return vec![NO_RESULT.to_owned()];
+    }
     let Some(rule) = &exchange.rule else {
         return for_unmatched_response(mismatch);
     };
@@ -251,6 +264,12 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
         _ => None,
     };
     hint.into_iter().collect()
+}
+
+/// Whether a response reports a transport error, or a client that has crashed or is missing. A rule for such a response would
+/// invent a result whenever a node is down.
+pub fn has_no_result(exchange: &Exchange) -> bool {
+    is_transport_error(&String::from_utf8_lossy(&exchange.received))
 }
 
 fn for_missing_response(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
@@ -308,9 +327,18 @@ fn for_unmatched_response(mismatch: &Mismatch<'_>) -> Vec<String> {
         return vec![follower::hint(condition)];
     }
     if mismatch.is_text {
+        let condition = match &response {
+            // The client may exit with the same status when it reaches no node.
+            Some(Response::Exit(status @ 1.., _)) if *mismatch.expected != Expected::Fail => Some(format!(
+                "exit = {status}, {}",
+                Response::Text(received.trim_end().to_owned()).condition(None)
+            )),
+            _ => condition,
+        };
         return vec![for_unmatched_text(
             response.map(|it| it.meaning()).zip(condition),
             mismatch.expected,
+            mismatch.has_worked,
         )];
     }
     if let Some(condition) = condition.filter(|_| excluded_by.is_some()) {
@@ -346,18 +374,23 @@ fn for_unmatched_response(mismatch: &Mismatch<'_>) -> Vec<String> {
 }
 
 /// Hint for a text or a command's output, given its meaning and the condition of a rule that would match it.
-fn for_unmatched_text(response: Option<(Meaning, String)>, expected: &Expected) -> String {
+fn for_unmatched_text(response: Option<(Meaning, String)>, expected: &Expected, has_worked: bool) -> String {
     let expects_null = *expected == Expected::Ok(vec![Value::Null]);
     match response {
         Some((_, condition)) if *expected == Expected::Fail => format!(
             "if this response guarantees that the operation has no effect, now or later, add {{ {condition}, \
              outcome = \"fail\" }} to `answers`"
         ),
-        // Many programs report an empty object as an error.
-        Some((meaning, condition)) if expects_null && meaning != Meaning::Pending => format!(
-            "if this response means that the object is empty, add {{ {condition}, outcome = \"ok\", empty = true }} to \
-             `answers`; otherwise correct the request"
-        ),
+        // Many programs report an empty object as an error. But a client that reaches no node may do the same.
+        Some((meaning, condition))
+            if expects_null
+                && (meaning == Meaning::NotFound || has_worked && meaning != Meaning::Pending) =>
+        {
+            format!(
+                "if this response means that the object is empty, add {{ {condition}, outcome = \"ok\", empty = true }} to \
+             `answers`. That rule must not match when the node is down; otherwise correct the request"
+            )
+        }
         Some((Meaning::Error | Meaning::Pending, _)) => {
             "this response looks like an error of the program: see the node's log, and check the request"
                 .to_owned()
@@ -474,7 +507,7 @@ fn for_absent_update(mismatch: &Mismatch<'_>) -> Option<&'static str> {
         return Some(
             "this node lacks an update made through another one: do the nodes know each other ({peers} in \
              `command` of [node]), and does a node ask the others before it answers? Check a system of one \
-             node with --node-count 1",
+             node with --node-count 1, which has no stepped rounds",
         );
     }
     mismatch.completion.value.is_null().then_some(

@@ -3,17 +3,36 @@
 use super::hints;
 use super::oracle::Expected;
 use super::report::{Evidence, format_duration};
-use super::session::{Attempt, PAUSE, Session};
+use super::session::{Attempt, PAUSE, Session, Workload};
 use super::testbed::Testbed;
+use checker::Consistency;
 use history::EventType;
+use results::document::advice::suggestion::table;
 use serde_json::Value;
 use std::time::{Duration, Instant};
 
 /// The wait for a read whose response the descriptor does not understand. That is usually a mistake.
 const UNREADABLE_WAIT: Duration = Duration::from_secs(1);
 
-const HINT: &str = "the descriptor is right, but the node acknowledges updates before reads show them. Use its strongest \
-                    kind of read, or set a weaker promise in the workload, such as consistency = \"sequential\"";
+/// The hint for a node that acknowledges updates before its reads show them.
+fn hint(workload: &Workload) -> String {
+    const CAUSE: &str = "the node acknowledges updates before its reads show them. If that is a bug, `harness test` \
+                         reports it; if the node has a stronger kind of read, use that";
+    let table = table(&workload.name, None);
+    if workload.allows_reads_may_lag() {
+        format!(
+            "{CAUSE}. Otherwise add reads_may_lag = true to {table}: a test then checks the writes, but reports no \
+             stale read. All keys must share one log"
+        )
+    } else if workload.kind.model.supports(Consistency::Sequential) {
+        format!(
+            "{CAUSE}. Otherwise add consistency = \"sequential\" to {table}: a test then allows stale reads, and has \
+             no stepped rounds"
+        )
+    } else {
+        CAUSE.to_owned()
+    }
+}
 
 /// If a read has missed an update, repeats it until the recovery time is over. Returns the evidence for a stale
 /// read if the node catches up.
@@ -55,14 +74,14 @@ pub async fn stale_read(testbed: &mut Testbed, session: &mut Session, read: &Att
                 format_duration(start.elapsed())
             );
             let hint = if is_unreadable {
-                "the request is right, but `answers` lacks a rule for this response"
+                "the request is right, but `answers` lacks a rule for this response".to_owned()
             } else if hints::is_lagging_learner(&session.workload, read) {
-                hints::READS_MAY_LAG
+                hints::READS_MAY_LAG.to_owned()
             } else {
-                HINT
+                hint(&session.workload)
             };
             let evidence = Evidence::default().exchange(&read.exchange, !session.has_programs());
-            return Some(evidence.text("because", &reason).hints(vec![hint.to_owned()]));
+            return Some(evidence.text("because", &reason).hints(vec![hint]));
         }
     }
     if !is_unreadable {

@@ -8,7 +8,7 @@ use super::oracle::Expected;
 use super::session::{Attempt, Workload};
 use history::EventType;
 use history::functions::is_read_only;
-use results::document::advice::suggestion::{Expectation, Request, Suggestion, table};
+use results::document::advice::suggestion::{Expectation, Meaning, Request, Response, Suggestion, table};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,6 +63,12 @@ impl MissingRules {
         let Some(suggestion) = response.suggest(&request) else {
             return;
         };
+        // A client that reaches no node may give the same response for every object.
+        let is_guess = request.expectation == Expectation::Empty && response.meaning() != Meaning::NotFound;
+        let is_guess = is_guess && matches!(response, Response::Exit(..));
+        if suggestion.is_ok && is_guess {
+            return;
+        }
         let id = (place, response.condition(request.excluded_by));
         if !suggestion.is_ok && !request.is_read {
             let keys = self.keys.entry(id.clone()).or_default();
@@ -77,6 +83,11 @@ impl MissingRules {
         } else if is_better || !self.rules.contains_key(&id) {
             self.rules.insert(id, Ok(suggestion));
         }
+    }
+
+    /// Whether this function has succeeded, with a result other than null if it returns one.
+    pub fn has_worked(&self, workload: &Workload, f: &str) -> bool {
+        self.working.contains(&table(&workload.name, Some(f)))
     }
 
     fn usual_expectation(&self, place: &str) -> Expectation {

@@ -55,6 +55,20 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
             .position(|it| it.step.f == "propose" && it.completion.kind == EventType::Ok);
         attempts.truncate(decision.map_or(usize::MAX, |it| it + 1));
     }
+    // The experiments would overwrite the only object before a stale read could catch up.
+    if session.workload.is_keyless
+        && let Some((read, before)) = attempts.split_last()
+        && read.is_outdated()
+        && before.iter().all(Attempt::is_correct)
+        && let Some(evidence) = lag::stale_read(testbed, session, read).await
+    {
+        for attempt in before {
+            check_outcome(testbed, session, report, attempt, false).await;
+        }
+        report.fail(&describe_failure(session, read), &evidence);
+        report.note(&format!("skipped the rest of {}", session.workload.name));
+        return Ok(Rating::Failed);
+    }
     session.diagnosis = experiments::diagnose(testbed, session, &attempts).await?;
     let mut results = Vec::new();
     for attempt in &attempts {
@@ -286,11 +300,7 @@ pub async fn check_outcome(
         report.note(&format!("{line}: refused ({reason})"));
         return StepResult::Refused;
     }
-    let line = format!(
-        "{line}: expected {}, was {}",
-        format_expected(session, attempt, &expected),
-        format_actual(session, attempt)
-    );
+    let line = describe_failure(session, attempt);
     localhost::check(testbed, report).await;
     if session.diagnosis.is_none()
         && let Some(evidence) = lag::stale_read(testbed, session, attempt).await
@@ -345,6 +355,9 @@ pub async fn evidence(
         misses_update: missed_update.is_some(),
         is_program,
         is_text: matches!(*session.workload.operations, Operations::Text(_)),
+        has_worked: session
+            .missing_rules
+            .has_worked(&session.workload, attempt.step.f),
         listening: &listening,
     });
     let specific = session.diagnosis.clone();
@@ -388,6 +401,15 @@ pub fn describe(session: &Session, attempt: &Attempt) -> String {
         line.push_str(&format!(" through {}", session.node_name(attempt.node)));
     }
     line
+}
+
+fn describe_failure(session: &Session, attempt: &Attempt) -> String {
+    format!(
+        "{}: expected {}, was {}",
+        describe(session, attempt),
+        format_expected(session, attempt, &attempt.oracle.expected()),
+        format_actual(session, attempt)
+    )
 }
 
 /// Whether the operation returns a value, rather than only success.

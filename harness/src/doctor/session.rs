@@ -77,6 +77,11 @@ pub struct Session {
 }
 
 impl Workload {
+    /// Whether `reads_may_lag` can allow stale reads of these registers.
+    pub fn allows_reads_may_lag(&self) -> bool {
+        ["register", "cas-register"].contains(&self.kind.name) && !self.is_keyless
+    }
+
     pub fn is_single_decree(&self) -> bool {
         self.is_keyless && self.kind.model == checker::Model::Decree
     }

@@ -5,12 +5,13 @@ use super::report::{Evidence, Report};
 use super::session::Workload;
 use super::testbed::Testbed;
 use crate::plan::Plan;
-use crate::plan::config::{Origin, RunConfig, StepsChoice};
+use crate::plan::config::{Origin, RunConfig, StepsChoice, parse_consistency};
 use crate::plan::stepping::{Unstepped, fallback};
+use crate::plan::workload::section;
 use crate::recorder::Recorder;
 use crate::run::stepped::{Trial, trial};
 use anyhow::{Context, Result};
-use checker::Model;
+use checker::{Consistency, Model};
 use results::text::visible;
 use std::sync::Arc;
 
@@ -20,14 +21,16 @@ pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
         .workloads
         .iter()
         .filter_map(|it| Some((it, plan(target, testbed, it, StepsChoice::Auto).ok()?.unstepped)));
-    let suitable =
-        plans.filter(|(_, reason)| !matches!(reason, Some(Unstepped::Unfit(_) | Unstepped::Unwanted(_))));
-    let Some((workload, reason)) = suitable.min_by_key(|(it, _)| it.kind.model != Model::Decree) else {
+    let best = plans.min_by_key(|(it, reason)| {
+        let is_unsuitable = matches!(reason, Some(Unstepped::Unfit(_) | Unstepped::Unwanted(_)));
+        (is_unsuitable, it.kind.model != Model::Decree)
+    });
+    let Some((workload, reason)) = best else {
         return;
     };
     report.heading("stepped rounds");
     if let Some(reason) = reason {
-        return report.note(&reason.note());
+        return report.note(&note(target, workload, reason));
     }
     match tokio::task::block_in_place(|| play(target, testbed, workload)) {
         Ok(trial) => {
@@ -46,6 +49,23 @@ pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
             &results::observations::shared_file_advice(&path.to_string_lossy()),
             &Evidence::default(),
         );
+    }
+}
+
+/// Why a test of this workload has no stepped rounds. A weaker promise is named as the descriptor has it.
+fn note(target: &Target, workload: &Workload, reason: Unstepped) -> String {
+    let recipe = target.system.workloads.get(&section(&workload.name));
+    match recipe.and_then(|recipe| recipe.consistency.as_deref()) {
+        Some(level)
+            if workload.allows_reads_may_lag()
+                && parse_consistency(level).is_ok_and(|it| it != Consistency::Linearizable) =>
+        {
+            fallback(&format!(
+                "the descriptor has consistency = {:?}; to allow only stale reads, replace that with reads_may_lag = true",
+                visible(level, 40)
+            ))
+        }
+        _ => reason.note(),
     }
 }
 

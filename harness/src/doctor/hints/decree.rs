@@ -7,13 +7,15 @@ use checker::Model;
 use cluster::Cluster;
 use descriptor::{TextOperation, TextResponse};
 use protocols::CompletionKind;
+use results::document::advice::suggestion::leaves_outcome_open;
 use results::text::visible;
 
 pub const READS_MAY_LAG: &str = "this node has not learned the decision. If `read` returns only what a node knows, add \
-                                 reads_may_lag = true to [workload.decree]";
+                                 reads_may_lag = true to [workload.decree]; a test then allows null after the decision";
 
 pub const OWN_VALUES: &str = "no client proposed this value. If the nodes choose their own values, add own_values = true \
-                              to [workload.decree]; otherwise check that the result is the value and not a ballot";
+                              to [workload.decree], and a test checks only that they agree; otherwise check that the \
+                              result is the value and not a ballot";
 
 const LOST_PROPOSAL: &str = "if this response means that another value has won, give its rule the outcome \"ok\" without a \
                              value, so that `read` tells the decision. Without a read, a test can still find two winners";
@@ -49,6 +51,8 @@ pub fn for_decree(cluster: &Cluster, workload: &Workload, attempt: &Attempt, nod
         return Some(READS_MAY_LAG.to_owned());
     }
     if attempt.step.f == "propose"
+        && !super::has_no_result(exchange)
+        && !leaves_outcome_open(&String::from_utf8_lossy(&exchange.received))
         && exchange
             .rule
             .as_ref()

@@ -36,6 +36,7 @@ fn hints(kind: EventType, value: Value, expected: Expected, received: &str, rule
         misses_update: false,
         is_program: false,
         is_text: false,
+        has_worked: false,
         listening: &BTreeSet::new(),
     };
     for_operation(&mismatch).join("; ")
@@ -165,7 +166,11 @@ fn a_text_gets_the_hint_for_an_ok_rule_only_if_it_may_be_a_success() {
         ("DIFFERENT", Expected::Fail, false),
     ] {
         let response = Response::Text(text.to_owned());
-        let hint = for_unmatched_text(Some((response.meaning(), response.condition(None))), &expected);
+        let hint = for_unmatched_text(
+            Some((response.meaning(), response.condition(None))),
+            &expected,
+            true,
+        );
         assert_eq!(hint.contains(r#"outcome = "ok""#), is_ok, "{text}: {hint}");
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! Read next: `wrong` for the mistakes that it reports.
 
+mod advice;
 mod hints;
 mod localhost;
 mod wrong;

@@ -41,6 +41,20 @@ fn text_requests(end: &str, more: &str) -> String {
     )
 }
 
+/// Checks that the corrected descriptor passes this check, and no longer gets the hint.
+#[track_caller]
+fn assert_corrected(place: &Place, descriptor: &str, nodes: &str, hint: &str, check: &str) {
+    let text = out(&doctor(
+        place,
+        descriptor,
+        &["--node-count", nodes, "--recovery-time", "200ms"],
+    ));
+    assert!(
+        text.contains(&format!("✓ {check}")) && !text.contains(hint),
+        "{hint}: {text}"
+    );
+}
+
 #[test]
 #[ignore = "needs Python"]
 fn an_experiment_finds_how_a_server_expects_its_requests() {
@@ -75,7 +89,11 @@ fn an_experiment_finds_a_missing_content_type() {
     let line = "        if bug == \"dies\"";
     let check = "        if self.headers['Content-Type'] != 'application/json': return self.answer(400)\n";
     place.write("server.py", &SERVER.replace(line, &format!("{check}{line}")));
-    assert_first_hint(&place, &descriptor, "1", "content-type = \"application/json\"");
+    let hint = "headers = { content-type = \"application/json\" }";
+    assert_first_hint(&place, &descriptor, "1", hint);
+    let text = std::fs::read_to_string(&descriptor).unwrap();
+    place.write("system.toml", &text.replace("body =", &format!("{hint}\nbody =")));
+    assert_corrected(&place, &descriptor, "1", hint, "cas-register read: 1");
 }
 
 #[test]
@@ -91,6 +109,11 @@ fn a_command_that_cannot_start_gets_its_correction() {
         let descriptor = system(&place, command, &text_requests("", ""));
         assert_first_hint(&place, &descriptor, "1", hint);
     });
+    // All three hints lead to this command.
+    let place = Place::new();
+    place.write("node.sh", "echo ready\nexec sleep 1000\n");
+    let descriptor = system(&place, "['sh', '{dir}/node.sh']", &text_requests("", ""));
+    assert_corrected(&place, &descriptor, "1", "`command` of [node]", "n1 is ready");
 }
 
 #[test]
@@ -110,12 +133,23 @@ fn a_decree_gets_the_key_that_it_lacks() {
             "1",
             "own_values = true",
         ),
-        ("test -t 0 || exec sleep 1000", printed, "1", "terminal = true"),
+        (
+            "test -t 0 || exec sleep 1000; read v; echo decided $v; exec sleep 1000",
+            printed,
+            "1",
+            "terminal = true",
+        ),
     ];
     two_at_a_time(cases, |(script, requests, nodes, hint)| {
         let place = Place::new();
         let command = format!("['sh', '-c', 'echo ready; {script}']");
         assert_first_hint(&place, &system(&place, &command, requests), nodes, hint);
+        let (corrected, check) = match hint {
+            "terminal = true" => (format!("{hint}\n{requests}"), "decree propose 1"),
+            "own_values = true" => (format!("{requests}\n{hint}"), "decree propose 1"),
+            _ => (format!("{requests}\n{hint}"), "decree propose 4 through n2"),
+        };
+        assert_corrected(&place, &system(&place, &command, &corrected), nodes, hint, check);
     });
 }
 
