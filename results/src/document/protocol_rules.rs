@@ -86,6 +86,7 @@ fn lines(rules: &[Coverage]) -> Vec<(&'static str, String)> {
         let rare = match having(&[Depth::Few]).len() {
             0 => String::new(),
             1 => "; 1 of those needs more rounds".to_owned(),
+            few if few == covered => "; all of those need more rounds".to_owned(),
             few => format!("; {few} of those need more rounds"),
         };
         let text = format!("{covered} of {all} that can expose a consensus bug{rare}.");
