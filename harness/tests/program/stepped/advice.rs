@@ -136,6 +136,12 @@ fn the_option_that_an_error_or_a_summary_names_brings_the_search_back() {
     for (options, mistake, code, pattern) in [
         (
             "--steps only --time-limit 5m",
+            "--nodes 3",
+            254,
+            r"use (--node-count \d)",
+        ),
+        (
+            "--steps only --time-limit 5m",
             "--consistency sequential",
             254,
             r"need (--consistency \w+)",
@@ -151,6 +157,33 @@ fn the_option_that_an_error_or_a_summary_names_brings_the_search_back() {
         place.expect(0, &format!("{test} {usual} {options} {}", find(pattern, &text)));
         assert_eq!(place.results()["stepped_rounds"], 1, "{options}");
     }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_command_that_covers_more_runs_a_search() {
+    let place = Place::new();
+    let text = place.expect_words(0, &format!("{} {ROUNDS}", raft(&place, &[], &[])));
+    let command = find(r"harness (test .*? --round-limit) \d+", &text).replace('\\', "");
+    let nemesis = find(r"--nemesis (\S+)", &command);
+    assert!(nemesis.starts_with("kill,"), "{text}");
+    place.expect(0, &format!("{command} 1"));
+    assert_eq!(place.results()["stepped_rounds"], 1);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn shrink_plays_only_the_first_replay_once_its_budget_is_used_up() {
+    let place = Place::new();
+    let test = raft(&place, &[("VALUE {self.values[key]}", "VALUE 98765")], &[]);
+    place.expect(1, &format!("{test} {ROUNDS} --no-shrink"));
+    let steps = |place: &Place| place.results()["steps"]["steps"].as_array().unwrap().len();
+    let before = steps(&place);
+    let text = place.expect(0, "shrink latest --budget 10ms --format json");
+    let document: serde_json::Value = serde_json::from_str(&text).unwrap();
+    assert_eq!(document["runs"], 1, "{text}");
+    let needs = document["smallest"]["needs"].as_str().unwrap();
+    assert!(needs.ends_with(&format!(" {before} steps")), "{text}");
 }
 
 #[test]
