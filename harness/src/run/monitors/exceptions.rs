@@ -111,6 +111,9 @@ impl LineFollower for ExceptionMonitor {
 fn may_begin_trace(line: &[u8]) -> bool {
     matches!(line, [b' ' | b'\t' | b'#', ..] | [.., b':' | b']' | b')' | b'\r'])
         || line.starts_with(b"thread '")
+        || ["╮", "┐"]
+            .iter()
+            .any(|corner| line.trim_ascii_end().ends_with(corner.as_bytes()))
         || line.contains(&b'\\')
         || line.contains(&0x1b)
 }
