@@ -110,6 +110,7 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
             say(is_quiet, "shrinking the failure as a stepped round");
             let attempt = stepped::shrink(&run, file, &start, &setup, &store, &stop).await?;
             (document.smallest, document.runs) = (attempt.smallest, attempt.runs);
+            document.ended_early = attempt.has_ended_early.then(|| "budget".to_owned());
         }
         if document.smallest.is_none() && !is_stepped && stop.requested().is_none() {
             if let Some(round) = round {

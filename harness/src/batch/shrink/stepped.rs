@@ -39,6 +39,8 @@ pub struct Attempt {
     /// `None` if no stepped round had the failure.
     pub smallest: Option<SmallestRow>,
     pub runs: u32,
+    /// Whether the time has run out before all steps were tried.
+    pub has_ended_early: bool,
 }
 
 /// Finds and shrinks a stepped round with the failure of `run`. `case` has the faults of the timed round, if any.
@@ -80,8 +82,13 @@ pub async fn shrink(
         return Ok(Attempt {
             smallest: None,
             runs: 1,
+            has_ended_early: false,
         });
     };
+    let has_ended_early = found
+        .steps
+        .as_ref()
+        .is_some_and(|it| it.is_partly_shrunk && !it.replays_differed);
     let file = setup.output.join(STEPS_FILE);
     let source = Store::at(&directory).find("latest")?.file(STEPS_FILE);
     // If the replays needed more steps, the new run has kept the original step file.
@@ -117,6 +124,7 @@ pub async fn shrink(
     let published = publish(&directory, store, &replays)?;
     Ok(Attempt {
         runs,
+        has_ended_early,
         smallest: Some(SmallestRow {
             needs: size(&found),
             minimal: false,

@@ -182,6 +182,7 @@ fn shrink_plays_only_the_first_replay_once_its_budget_is_used_up() {
     let text = place.expect(0, "shrink latest --budget 10ms --format json");
     let document: serde_json::Value = serde_json::from_str(&text).unwrap();
     assert_eq!(document["runs"], 1, "{text}");
+    assert_eq!(document["ended_early"], "budget", "{text}");
     let needs = document["smallest"]["needs"].as_str().unwrap();
     assert!(needs.ends_with(&format!(" {before} steps")), "{text}");
 }
