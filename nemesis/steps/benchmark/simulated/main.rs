@@ -1,7 +1,8 @@
 //! Runs the search on simulated nodes, for the scripts of the benchmark.
 //!
 //! Reads one [`Job`] from each line of its input, and prints one result. The argument `list` prints the planted bugs
-//! instead, and `choose` reads a [`Selection`] and prints sequences.
+//! instead, `digests` prints a hash of the rounds that find each of them, and `choose` reads a [`Selection`] and prints
+//! sequences.
 
 #![expect(clippy::unwrap_used, dead_code, reason = "the simulators belong to the tests")]
 
@@ -37,7 +38,8 @@ use logs::cluster::{Cluster, Replica};
 use logs::styles::{self, Setup};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use steps::{Fate, Finding, Options, Search, Sequence, Stepper, Trace};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use steps::{Fate, Finding, Options, Script, Search, Sequence, Stepper, Trace};
 
 /// The work of starting all nodes and of a restart, in steps.
 const START_WORK: usize = 25;
@@ -60,6 +62,9 @@ struct Job {
     explains: bool,
     /// A finding of an earlier job with the same subject and seed, which is explained again without a search.
     kept: Option<Kept>,
+    /// Returns a hash of the traces and step files of all rounds.
+    #[serde(default)]
+    has_digest: bool,
 }
 
 #[derive(Deserialize)]
@@ -123,6 +128,27 @@ fn planted_reads() -> impl Iterator<Item = (String, Style, Bug)> {
         bugs.filter(move |&bug| reading::admits(&style, bug))
             .map(move |bug| (name(bug), style, bug))
     })
+}
+
+fn planted_names() -> impl Iterator<Item = String> {
+    let decrees = planted_decrees().chain(planted_reads());
+    planted_logs().map(|it| it.0).chain(decrees.map(|it| it.0))
+}
+
+/// The hash covers the rounds of the search, their coverage, and the shrunk and explained finding.
+fn print_digest((name, seed): (String, u64)) {
+    let job = json!({
+        "subject": name, "seed": seed, "rounds": 30, "work": usize::MAX, "left_out": [], "counts_failures": true,
+        "explains": true, "has_digest": true
+    });
+    let (result, mut digest) = (Job::deserialize(job).unwrap().run(), DefaultHasher::new());
+    result.to_string().hash(&mut digest);
+    println!(
+        "{:016x} {} {} {name}",
+        digest.finish(),
+        result["rounds"],
+        result["is_found"]
+    );
 }
 
 impl Job {
@@ -209,15 +235,20 @@ impl Job {
         }
         let mut search = Search::new(options, self.seed);
         let (mut rounds, mut work, mut is_found) = (0, 0, false);
+        let mut digest = DefaultHasher::new();
         while !is_found && rounds < self.rounds && work < self.work {
             search.run_round(cluster).unwrap();
             (rounds, work) = (rounds + 1, work + work_of(cluster.trace()));
             is_found = cluster.trace().finding() >= Some(least);
+            if self.has_digest {
+                serde_json::to_string(cluster.trace()).unwrap().hash(&mut digest);
+                Script::from_trace(cluster.trace()).to_json().hash(&mut digest);
+            }
             if cluster.trace().has_finding() {
                 search.end_liveness_checks();
             }
         }
-        json!({ "is_found": is_found, "rounds": rounds, "work": work, "rules": search.coverage() })
+        json!({ "is_found": is_found, "rounds": rounds, "work": work, "rules": search.coverage(), "digest": digest.finish() })
     }
 }
 
@@ -295,12 +326,8 @@ fn main() {
             let selection: Selection = serde_json::from_reader(std::io::stdin()).unwrap();
             selection.run().iter().for_each(|sequence| println!("{sequence}"));
         }
-        Some(_) => {
-            let names = planted_logs()
-                .map(|it| it.0)
-                .chain(planted_decrees().chain(planted_reads()).map(|it| it.0));
-            names.for_each(|name| println!("{name}"));
-        }
+        Some("digests") => planted_names().zip(1..).for_each(print_digest),
+        Some(_) => planted_names().for_each(|name| println!("{name}")),
         None => {
             for line in std::io::stdin().lines() {
                 println!("{}", serde_json::from_str::<Job>(&line.unwrap()).unwrap().run());
