@@ -269,14 +269,14 @@ impl<'a> Story<'a> {
     /// The request of a step that starts a call: `propose(135)`, `read()`.
     pub fn request(&self, step: usize) -> Vec<Span> {
         let call = self.trace.calls.iter().find(|call| call.started == step);
-        match (call, self.trace.steps[step].action) {
-            (_, Action::Fill { count, .. }) => vec![Span::plain(counted(count, "write"))],
+        match (call, &self.trace.steps[step].action) {
+            (_, &Action::Fill { count, .. }) => vec![Span::plain(counted(count, "write"))],
             (_, Action::Operate { .. }) => vec![Span::plain(self.operator_request(step))],
             (Some(call), _) if call.attempt == Attempt::Retry => {
                 [self.invocation_of(call), vec![Span::new(" again", Style::Fault)]].concat()
             }
             (Some(call), _) => self.invocation_of(call),
-            (None, Action::Propose { value, .. }) => self.invocation("propose", None, Some(&value.into())),
+            (None, &Action::Propose { value, .. }) => self.invocation("propose", None, Some(&value.into())),
             (None, _) => self.invocation("read", None, None),
         }
     }
@@ -322,7 +322,7 @@ impl<'a> Story<'a> {
     pub fn fill_note(&self, step: usize) -> String {
         format!(
             "{} exchange all messages",
-            self.names(self.trace.steps[step].waiting.iter().copied())
+            self.names(self.trace.steps[step].action.among().iter().copied())
         )
     }
 
@@ -360,11 +360,7 @@ impl<'a> Story<'a> {
 
     /// The worst crash in the round.
     pub fn crash(&self) -> Option<Crash> {
-        let crashes = self.trace.steps.iter().filter_map(|step| match step.action {
-            Action::Crash { kind, .. } => Some(kind),
-            Action::DeliverAndCutPower { .. } => Some(Crash::PowerFailure),
-            _ => None,
-        });
+        let crashes = self.trace.steps.iter().filter_map(|step| step.action.crash());
         crashes.max_by_key(|kind| *kind == Crash::PowerFailure)
     }
 }

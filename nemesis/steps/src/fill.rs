@@ -18,21 +18,22 @@ const WAIT_MS: u64 = 2000;
 const LOG_LINES_MAX: usize = 100;
 
 /// Writes `count` times at the first of `nodes`, to the keys from `key` on. A write that does not succeed ends the fill.
-/// Its steps are not folded, because a bug may act in them. Returns the number of successful writes.
-pub(crate) fn fill(
+/// Its steps are not folded, because a bug may act in them.
+pub fn fill(
     stepper: &mut dyn Stepper,
     nodes: &[usize],
     key: u64,
     count: usize,
     per_key: usize,
-) -> Result<usize, Stopped> {
+) -> Result<(), Stopped> {
     let Some(store) = stepper.options().store.clone() else {
-        return Ok(0);
+        return Ok(());
     };
     let first_step = stepper.trace().steps.len();
     let (mut end, mut written) = (first_step, 0);
     while written < count {
-        stepper.call(nodes[0], &store.filler(written, key + (written / per_key) as u64))?;
+        let (node, operation) = (nodes[0], store.filler(written, key + (written / per_key) as u64));
+        stepper.perform(Action::Call { node, operation })?;
         if !complete_write(stepper, nodes, first_step)? {
             break;
         }
@@ -41,13 +42,14 @@ pub(crate) fn fill(
     if written > 0 {
         let action = Action::Fill {
             node: nodes[0],
+            among: nodes.to_vec(),
             key,
             count: written,
             per_key,
         };
-        stepper.trace_mut().fold(first_step..end, action, nodes);
+        stepper.trace_mut().fold(first_step..end, action);
     }
-    Ok(written)
+    Ok(())
 }
 
 /// Returns whether the last call has succeeded without a finding.
@@ -70,7 +72,7 @@ fn complete_write(stepper: &mut dyn Stepper, nodes: &[usize], first_step: usize)
         match trace.messages.iter().position(is_due) {
             Some(message) => stepper.perform(Action::Deliver { message })?,
             None if trace.holds.iter().any(is_new_hold) => break,
-            None if waits.next().is_some() => stepper.wait_together(nodes, WAIT_MS)?,
+            None if waits.next().is_some() => stepper.perform(Action::wait_among(nodes, WAIT_MS))?,
             None => break,
         }
     }
@@ -84,7 +86,7 @@ impl Trace {
     }
 
     /// Replaces some steps by one step.
-    fn fold(&mut self, steps: Range<usize>, action: Action, nodes: &[usize]) {
+    fn fold(&mut self, steps: Range<usize>, action: Action) {
         let folded = Vec::from_iter(self.steps.drain(steps.clone()));
         let elapsed_ms = folded.iter().map(|step| step.elapsed_ms).sum();
         let mut log = Vec::from_iter(folded.into_iter().flat_map(|step| step.log));
@@ -95,7 +97,6 @@ impl Trace {
                 action,
                 elapsed_ms,
                 log,
-                waiting: nodes.to_vec(),
             },
         );
         let renumber = |step: &mut usize| *step -= step.saturating_sub(steps.start).min(steps.len() - 1);

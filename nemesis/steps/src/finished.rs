@@ -24,7 +24,7 @@ impl Trace {
                 && (self.lineage(step).count() > MESSAGES_BEFORE_DECISION
                     || self.calls.iter().filter_map(Call::value).any(has_value))
         });
-        let is_fault = |action| matches!(action, Action::Drop { .. } | Action::Crash { .. });
-        self.results() > 0 || is_informed && !self.steps.last().is_some_and(|it| is_fault(it.action))
+        let is_fault = |action: &Action| matches!(action, Action::Drop { .. } | Action::Crash { .. });
+        self.results() > 0 || is_informed && !self.steps.last().is_some_and(|it| is_fault(&it.action))
     }
 }

@@ -76,7 +76,7 @@ pub enum StepKind {
 }
 
 impl StepKind {
-    fn of(action: Action) -> StepKind {
+    fn of(action: &Action) -> StepKind {
         match action {
             Action::Propose { .. } | Action::Read { .. } | Action::Call { .. } | Action::Fill { .. } => {
                 StepKind::Call
@@ -120,7 +120,7 @@ impl Signature {
         let last = trace.steps.last();
         Signature::Crash {
             text: format!("{ending}{reason}"),
-            last_step: last.map_or(StepKind::Restart, |step| StepKind::of(step.action)),
+            last_step: last.map_or(StepKind::Restart, |step| StepKind::of(&step.action)),
             // All segmentation faults have the same text.
             message_type: if reason.is_empty() {
                 last_message_type(trace).map(hexadecimal)

@@ -1,13 +1,14 @@
-//! Stepped rounds: the harness holds the messages between the nodes, stops their clocks, and lets one thing happen
+//! Stepped rounds: the harness holds the messages between the nodes, runs them on virtual time, and lets one thing happen
 //! at a time.
 //!
 //! This crate decides and records what happens, and does no I/O. A [`Stepper`] performs the steps on real nodes.
 //! [`Search`] looks for a [`Finding`], [`shrink()`] makes its round small, and a [`Script`] stores its steps for
 //! [`replay()`]. [`examine`] names the step that broke the protocol.
 //!
-//! Read next: `trace` for the record of a round, `stepper` for the interface to the nodes, then `search` and
+//! Read next: `action` for the kinds of step, `trace` for the record of a round, `stepper` for the interface to the nodes, then `search` and
 //! `liveness`.
 
+mod action;
 mod baseline;
 mod content;
 mod explanation;
@@ -27,8 +28,10 @@ mod shrink;
 mod stepper;
 mod trace;
 
+pub use action::{Action, Crash};
 pub use baseline::observe_baseline;
 pub use explanation::{examine, explain};
+pub use fill::fill;
 pub use group::{Circumstance, Example, FindingGroup, Signature, StepKind, Variety};
 pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
@@ -46,8 +49,7 @@ pub use shrink::{
 };
 pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{
-    Action, Anomaly, Call, Crash, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome,
-    Step, Trace,
+    Anomaly, Call, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome, Step, Trace,
 };
 pub use trace::{
     Attempt, Conditions, Disagreement, Exit, Finding, Lag, LivenessCheck, MemberStep, OperatorCall,

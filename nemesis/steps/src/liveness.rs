@@ -305,7 +305,7 @@ impl FairRun<'_> {
                 unbroken += usize::from(self.trace().messages[message].sent >= self.check.first_step);
                 self.step(|stepper| stepper.perform(Action::Deliver { message }))?;
             } else if let Some(offer) = self.offers.next(self.stepper.trace(), self.check.elapsed_ms) {
-                self.step(|stepper| offer.perform(stepper))?;
+                self.step(|stepper| stepper.perform(offer))?;
             } else if self.check.elapsed_ms >= end_ms || unbroken >= LOOP_DELIVERIES {
                 return Ok(());
             } else if self.check.confirms_from.is_some() && self.check.elapsed_ms >= self.reset_ms {
@@ -345,7 +345,7 @@ impl FairRun<'_> {
 
     fn wait(&mut self, limit_ms: u64) -> Continue {
         let order = self.order.clone();
-        self.step(|stepper| stepper.wait_together(&order, limit_ms))?;
+        self.step(|stepper| stepper.perform(Action::wait_among(&order, limit_ms)))?;
         let actor = self.trace().actor(self.trace().steps.len() - 1);
         self.order.sort_by_key(|&node| Some(node) == actor);
         self.offers.note_wait();

@@ -70,7 +70,8 @@ impl Recovery {
     ) -> Result<Vec<usize>, Stopped> {
         let first = stepper.trace().calls.len();
         for &node in nodes {
-            stepper.call(node, &operation(stepper.trace()))?;
+            let operation = operation(stepper.trace());
+            stepper.perform(Action::Call { node, operation })?;
         }
         self.run_until(stepper, |trace| {
             trace.calls[first..].iter().all(|call| call.ended.is_some())
@@ -97,7 +98,7 @@ impl Recovery {
             } else if left_ms == 0 || is_done(stepper.trace()) {
                 break;
             } else {
-                stepper.wait_together(&self.order, left_ms)?;
+                stepper.perform(Action::wait_among(&self.order, left_ms))?;
                 let (trace, step) = (stepper.trace(), stepper.trace().steps.len() - 1);
                 left_ms = left_ms.saturating_sub(trace.steps[step].elapsed_ms);
                 self.order.sort_by_key(|&node| Some(node) == trace.actor(step));

@@ -14,11 +14,10 @@ mod waits;
 pub use difference::Difference;
 pub use fit::{MISFIT_NOTE, UNRELIABLE_NOTE};
 
-use crate::fill::fill;
 use crate::liveness::{self, KnownSymptoms, Rigour, Service};
-use crate::script::{Handling, Instruction, Pattern, Script};
+use crate::script::{Pattern, Script, Task};
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Fate, Outcome, Request};
+use crate::trace::{Action, Fate, Outcome};
 use difference::Kind;
 
 /// The result of a replay. The stepper has the trace, which says whether the finding recurred.
@@ -149,74 +148,89 @@ impl<'a> Replay<'a> {
     }
 
     fn follow_step(&mut self) -> Result<(), Stopped> {
-        let instruction = &self.script.steps[self.position].instruction;
-        let mut nodes = Vec::new();
-        for name in instruction.nodes() {
-            let Some(node) = self.stepper.trace().nodes.iter().position(|known| known == name) else {
-                self.note(Kind::UnknownNode(name.clone()));
-                return Ok(());
-            };
-            nodes.push(node);
+        let (step, names) = (&self.script.steps[self.position], &self.stepper.trace().nodes);
+        if let Some(name) = step.nodes().into_iter().find(|name| !names.contains(name)) {
+            self.note(Kind::UnknownNode(name.clone()));
+            return Ok(());
         }
-        let (node, options) = (nodes[0], self.stepper.options());
-        let is_call = matches!(
-            instruction,
-            Instruction::Propose { .. } | Instruction::Read { .. } | Instruction::Call { .. }
-        );
-        if is_call && !options.proposers.contains(&node) && !options.readers.contains(&node) {
+        let index = |name: &String| {
+            names
+                .iter()
+                .position(|it| it == name)
+                .expect("the names are known")
+        };
+        match (&step.task, step.pattern()) {
+            // `handle` finds the index of the message.
+            (Task::Perform(action), Some(pattern)) => self.handle(&action.map(index, |_| 0), pattern),
+            (Task::Perform(action), None) => self.follow_action(action.map(index, |_| 0)),
+            (
+                Task::CheckLiveness {
+                    nodes,
+                    span_ms,
+                    converges,
+                },
+                _,
+            ) => self.check_liveness(&Vec::from_iter(nodes.iter().map(index)), *span_ms, *converges),
+        }
+    }
+
+    /// Performs a step that is about a node. A kind of step needs a case only if it can differ in its own way.
+    fn follow_action(&mut self, action: Action) -> Result<(), Stopped> {
+        let (options, first) = (self.stepper.options(), self.stepper.trace().steps.len());
+        let is_served = |node: &usize| options.proposers.contains(node) || options.readers.contains(node);
+        if let Some(node) = action
+            .node()
+            .filter(|node| action.starts_call() && !is_served(node))
+        {
             self.note(Kind::NotServed(self.stepper.trace().nodes[node].clone()));
         }
-        match *instruction {
-            Instruction::Handle(handling, ref pattern) => self.handle(handling, pattern),
-            Instruction::Propose { value, .. } => self.perform(Action::Propose { node, value }),
-            Instruction::Read { .. } => self.perform(Action::Read { node }),
-            Instruction::Call { ref operation, .. } => self.stepper.call(node, operation),
-            Instruction::Fill {
-                key, count, per_key, ..
-            } => {
-                let written = fill(self.stepper, &nodes, key, count, per_key)?;
+        match action {
+            Action::Wait {
+                node,
+                limit_ms,
+                ref among,
+            } if among.is_empty() => match limit_ms {
+                0 => self.fire_overdue_timer(node),
+                _ => self.wait(node, limit_ms),
+            },
+            Action::Fill { count, .. } => {
+                self.perform(action)?;
+                let written = match self.stepper.trace().steps.get(first).map(|step| &step.action) {
+                    Some(Action::Fill { count, .. }) => *count,
+                    _ => 0,
+                };
                 if written < count && !self.stepper.trace().has_finding() {
                     self.note(Kind::ShortFill { written, count });
                 }
                 Ok(())
             }
-            Instruction::Operate { ref request, .. } => {
-                let request = Request {
-                    name: request.clone(),
-                    member: nodes.get(1).copied(),
-                };
-                self.stepper.operate(node, &request)
-            }
-            Instruction::Crash { kind, .. } => {
+            Action::Crash { node, .. } | Action::Complete { node } => {
                 self.note_missed_save(node);
-                self.perform(Action::Crash { node, kind })
+                self.perform(action)
             }
-            Instruction::Hold { ref place, .. } => self.stepper.hold(node, place),
-            Instruction::Complete { .. } => {
-                self.note_missed_save(node);
-                self.perform(Action::Complete { node })
-            }
-            Instruction::Wait { limit_ms: 0, .. } => self.fire_overdue_timer(node),
-            Instruction::Wait { limit_ms, .. } => self.wait(node, limit_ms),
-            Instruction::WaitTogether { limit_ms, .. } => self.stepper.wait_together(&nodes, limit_ms),
-            Instruction::Serve {
-                limit_ms, converges, ..
-            } => {
-                let known = KnownSymptoms::default();
-                // The messages of a read would get in the way of further steps.
-                let rigour = Rigour {
-                    needs_read: converges || self.position + 1 == self.script.steps.len(),
-                    converges,
-                    ..self.rigour
-                };
-                if let Service::Undecided(reason) =
-                    liveness::check(self.stepper, &nodes, limit_ms, None, rigour, &known)?
-                {
-                    self.note(Kind::Undecided(reason));
-                }
-                Ok(())
-            }
+            _ => self.perform(action),
         }
+    }
+
+    fn check_liveness(&mut self, nodes: &[usize], span_ms: u64, converges: bool) -> Result<(), Stopped> {
+        // The messages of a read would get in the way of further steps.
+        let rigour = Rigour {
+            needs_read: converges || self.position + 1 == self.script.steps.len(),
+            converges,
+            ..self.rigour
+        };
+        let service = liveness::check(
+            self.stepper,
+            nodes,
+            span_ms,
+            None,
+            rigour,
+            &KnownSymptoms::default(),
+        )?;
+        if let Service::Undecided(reason) = service {
+            self.note(Kind::Undecided(reason));
+        }
+        Ok(())
     }
 
     /// A fix may have removed the place, so the steps go on.
@@ -242,7 +256,7 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    fn handle(&mut self, handling: Handling, pattern: &Pattern) -> Result<(), Stopped> {
+    fn handle(&mut self, action: &Action, pattern: &Pattern) -> Result<(), Stopped> {
         let has_waited = self.find(pattern).is_none() && self.wait_for_sender(pattern)?;
         let Some(index) = self.find(pattern) else {
             self.note(Kind::Missing(pattern.clone()));
@@ -275,7 +289,7 @@ impl<'a> Replay<'a> {
             });
         }
         self.replayed.handled += 1;
-        if handling == Handling::Duplicate && message.connection.is_some() {
+        if matches!(action, Action::Duplicate { .. }) && message.connection.is_some() {
             self.note(Kind::NoDatagram(pattern.clone()));
             return Ok(());
         }
@@ -285,8 +299,12 @@ impl<'a> Replay<'a> {
             let is_ahead = message.connection.is_some()
                 && (other.from, other.connection) == (message.from, message.connection);
             if other.fate == Fate::Held && (is_ahead || earlier == index) {
-                let is_last = earlier == index || handling == Handling::Drop;
-                self.perform(if is_last { handling } else { Handling::Deliver }.action(earlier))?;
+                let is_last = earlier == index || matches!(action, Action::Drop { .. });
+                self.perform(if is_last {
+                    action.renumbered(|_| earlier)
+                } else {
+                    Action::Deliver { message: earlier }
+                })?;
             }
         }
         Ok(())
@@ -296,20 +314,25 @@ impl<'a> Replay<'a> {
     fn check_steps(&mut self, first: usize) {
         let (step, trace) = (&self.script.steps[self.position], self.stepper.trace());
         let performed = &trace.steps[first..];
-        let is_added = |action: &Action| match (action, &step.instruction) {
-            (Action::Wait { .. }, Instruction::Wait { .. } | Instruction::WaitTogether { .. }) => false,
+        let is_added = |action: &&Action| match (action, step.action()) {
+            (Action::Wait { .. }, Some(Action::Wait { .. })) => false,
             (Action::Wait { .. }, _) => true,
             // A step that names no cause includes the earlier messages of its connection.
             _ => performed.len() > 1 && step.pattern().is_some_and(|it| it.sent_in.is_some()),
         };
-        let added = match step.instruction {
-            Instruction::Fill { .. } | Instruction::Serve { .. } => return,
-            Instruction::Wait { .. } => performed.get(1).map(|it| it.action),
-            _ => performed.iter().map(|it| it.action).find(is_added),
+        let added = match step.action() {
+            Some(Action::Fill { .. }) | None => return,
+            Some(Action::Wait { among, .. }) if among.is_empty() => performed.get(1).map(|it| &it.action),
+            _ => performed.iter().map(|it| &it.action).find(is_added),
         };
         let kind = match (added, performed, step.elapsed_ms) {
-            (Some(Action::Wait { node, limit_ms: 0 }), ..) => Kind::AddedTimer(trace.nodes[node].clone()),
-            (Some(Action::Wait { node, .. }), ..) => Kind::AddedWait(trace.nodes[node].clone()),
+            (
+                Some(&Action::Wait {
+                    node, limit_ms: 0, ..
+                }),
+                ..,
+            ) => Kind::AddedTimer(trace.nodes[node].clone()),
+            (Some(&Action::Wait { node, .. }), ..) => Kind::AddedWait(trace.nodes[node].clone()),
             (Some(_), ..) => Kind::AddedMessage,
             (None, [], _) => Kind::Skipped,
             (None, [wait], Some(recorded_ms)) if waits::is_shifted(wait, recorded_ms) => Kind::Shifted {

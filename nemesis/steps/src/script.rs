@@ -4,14 +4,14 @@
 //! the file format.
 
 mod json;
+mod line;
 
 use serde_json::Value;
 
+use crate::action::Subject;
 use crate::content::Content;
 use crate::stepper::RequestKind;
-use crate::trace::{
-    Action, Conditions, Crash, Fate, Message, Operation, Outcome, Reliability, SavePlace, Trace,
-};
+use crate::trace::{Action, Conditions, Crash, Fate, Message, Operation, Outcome, Reliability, Trace};
 
 /// The steps of a round, as in `steps.json`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,8 +45,6 @@ pub struct ScriptError(String);
 pub enum Demand<'a> {
     /// The function of a store.
     Call(&'a Operation),
-    /// Any update of a store.
-    Fill,
     /// A request of the operator.
     Request(RequestKind),
 }
@@ -55,7 +53,7 @@ pub enum Demand<'a> {
 pub(crate) struct ScriptStep {
     /// The number by which other steps and messages to the user refer to this step.
     pub(crate) number: usize,
-    pub(crate) instruction: Instruction,
+    pub(crate) task: Task,
     /// How long a wait lasted in the recorded round.
     pub(crate) elapsed_ms: Option<u64>,
     /// The calls that succeed in this step: the number of the step that started each, and its result.
@@ -63,65 +61,14 @@ pub(crate) struct ScriptStep {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Instruction {
-    Propose {
-        node: String,
-        value: i64,
-    },
-    Read {
-        node: String,
-    },
-    Call {
-        node: String,
-        operation: Operation,
-    },
-    Wait {
-        node: String,
-        limit_ms: u64,
-    },
-    Crash {
-        node: String,
-        kind: Crash,
-    },
-    WaitTogether {
+pub(crate) enum Task {
+    Perform(Action<String, Pattern>),
+    /// A liveness check chooses its own steps, so no trace has it as an action.
+    CheckLiveness {
         nodes: Vec<String>,
-        limit_ms: u64,
-    },
-    /// The first node gets the writes.
-    Fill {
-        nodes: Vec<String>,
-        key: u64,
-        count: usize,
-        per_key: usize,
-    },
-    Operate {
-        node: String,
-        request: String,
-        member: Option<String>,
-    },
-    /// A liveness check, with its first span.
-    Serve {
-        nodes: Vec<String>,
-        limit_ms: u64,
+        span_ms: u64,
         converges: bool,
     },
-    Hold {
-        node: String,
-        place: SavePlace,
-    },
-    Complete {
-        node: String,
-    },
-    Handle(Handling, Pattern),
-}
-
-/// What a step does with a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Handling {
-    Deliver,
-    Duplicate,
-    Drop,
-    DeliverAndCutPower,
 }
 
 /// The description of a message.
@@ -141,76 +88,26 @@ pub(crate) struct Pattern {
 impl Script {
     /// The script that repeats a round. Steps are numbered from 1.
     pub fn from_trace(trace: &Trace) -> Script {
-        let name = |node: usize| trace.nodes[node].clone();
-        let handle = |handling, step: usize, index: usize| {
-            let pattern = Pattern {
-                skip: overtaken_twins(trace, step, index),
-                ..Pattern::of(&trace.messages[index], trace)
+        let name = |node: &usize| trace.nodes[*node].clone();
+        let task = |index: usize| {
+            let pattern = |&message: &usize| Pattern {
+                skip: overtaken_twins(trace, index, message),
+                ..Pattern::of(&trace.messages[message], trace)
             };
-            Instruction::Handle(handling, pattern)
+            Task::Perform(match trace.steps[index].action.map(name, pattern) {
+                // Another node may end the wait of a replay.
+                Action::Wait { among, limit_ms, .. } if !among.is_empty() => {
+                    Action::wait_among(&among, limit_ms)
+                }
+                action => action,
+            })
         };
-        let names = |nodes: &[usize]| nodes.iter().copied().map(name).collect();
         let steps = trace.steps[..trace.lead_up()]
             .iter()
             .enumerate()
             .map(|(index, step)| ScriptStep {
                 number: index + 1,
-                instruction: match step.action {
-                    Action::Propose { node, value } => Instruction::Propose {
-                        node: name(node),
-                        value,
-                    },
-                    Action::Read { node } => Instruction::Read { node: name(node) },
-                    Action::Call { node } => Instruction::Call {
-                        node: name(node),
-                        operation: (trace.calls.iter().find(|call| call.started == index))
-                            .expect("the step has started a call")
-                            .operation(),
-                    },
-                    Action::Fill {
-                        key, count, per_key, ..
-                    } => Instruction::Fill {
-                        per_key,
-                        nodes: names(&step.waiting),
-                        key,
-                        count,
-                    },
-                    Action::Operate { node } => {
-                        let call = trace.operator_call(index).expect("the step has sent a request");
-                        Instruction::Operate {
-                            node: name(node),
-                            request: call.request.name.clone(),
-                            member: call.request.member.map(name),
-                        }
-                    }
-                    Action::Wait { limit_ms, .. } if !step.waiting.is_empty() => Instruction::WaitTogether {
-                        nodes: names(&step.waiting),
-                        limit_ms,
-                    },
-                    Action::Wait { node, limit_ms } => Instruction::Wait {
-                        node: name(node),
-                        limit_ms,
-                    },
-                    Action::Crash { node, kind } => Instruction::Crash {
-                        node: name(node),
-                        kind,
-                    },
-                    Action::Hold { node } => Instruction::Hold {
-                        node: name(node),
-                        place: trace
-                            .hold_begun_in(index)
-                            .expect("the step has begun a hold")
-                            .place
-                            .clone(),
-                    },
-                    Action::Complete { node } => Instruction::Complete { node: name(node) },
-                    Action::Deliver { message } => handle(Handling::Deliver, index, message),
-                    Action::Duplicate { message } => handle(Handling::Duplicate, index, message),
-                    Action::Drop { message } => handle(Handling::Drop, index, message),
-                    Action::DeliverAndCutPower { message } => {
-                        handle(Handling::DeliverAndCutPower, index, message)
-                    }
-                },
+                task: task(index),
                 elapsed_ms: matches!(step.action, Action::Wait { limit_ms: 1.., .. })
                     .then_some(step.elapsed_ms),
                 returns: (trace.calls.iter().filter(|call| call.ended == Some(index)))
@@ -225,9 +122,9 @@ impl Script {
         // As single steps, the check would lose its deliveries to shrinking, and then every program would stall.
         let check = trace.liveness_check.as_ref().map(|check| ScriptStep {
             number: check.first_step + 1,
-            instruction: Instruction::Serve {
-                nodes: names(&check.nodes),
-                limit_ms: check.span_ms,
+            task: Task::CheckLiveness {
+                nodes: check.nodes.iter().map(name).collect(),
+                span_ms: check.span_ms,
                 converges: check.converges,
             },
             elapsed_ms: None,
@@ -276,12 +173,11 @@ impl Script {
     /// Checks the steps that need something in the descriptor. `problem` says why the system cannot meet a demand.
     pub fn check_demands(&self, problem: impl Fn(Demand<'_>) -> Option<String>) -> Result<(), ScriptError> {
         for step in &self.steps {
-            let demand = match &step.instruction {
-                Instruction::Call { operation, .. } => Demand::Call(operation),
-                Instruction::Fill { .. } => Demand::Fill,
-                Instruction::Operate { request, member, .. } => Demand::Request(RequestKind {
-                    name: request.clone(),
-                    names_member: member.is_some(),
+            let demand = match step.action() {
+                Some(Action::Call { operation, .. }) => Demand::Call(operation),
+                Some(Action::Operate { request, .. }) => Demand::Request(RequestKind {
+                    name: request.name.clone(),
+                    names_member: request.member.is_some(),
                 }),
                 _ => continue,
             };
@@ -295,12 +191,7 @@ impl Script {
     /// Checks that the system, whose nodes are `nodes`, has every node that the script names.
     pub fn check_nodes(&self, nodes: &[String]) -> Result<(), ScriptError> {
         for step in &self.steps {
-            if let Some(name) = step
-                .instruction
-                .nodes()
-                .into_iter()
-                .find(|name| !nodes.contains(name))
-            {
+            if let Some(name) = step.nodes().into_iter().find(|name| !nodes.contains(name)) {
                 return Err(ScriptError(format!(
                     "step {} names the node {name:?}, but the system's nodes are {}; correct the name, or run the \
                      system with the nodes for which the steps were written",
@@ -314,32 +205,26 @@ impl Script {
 
     /// Whether a node loses power, so that the nodes need simulated disks.
     pub fn cuts_power(&self) -> bool {
-        self.steps.iter().any(|step| {
-            matches!(
-                step.instruction,
-                Instruction::Crash {
-                    kind: Crash::PowerFailure,
-                    ..
-                } | Instruction::Handle(Handling::DeliverAndCutPower, _)
-            )
-        })
+        self.actions().any(|it| it.crash() == Some(Crash::PowerFailure))
     }
 
     /// Whether the round has to [begin with saves](crate::Stepper::begin_round_with_saves).
     pub(crate) fn holds_saves(&self) -> bool {
-        self.steps
-            .iter()
-            .any(|step| matches!(step.instruction, Instruction::Hold { .. }))
+        self.actions().any(|it| matches!(it, Action::Hold { .. }))
     }
 
     /// The proposed or written values.
     pub(crate) fn values(&self) -> Vec<i64> {
-        let value = |step: &ScriptStep| match &step.instruction {
-            Instruction::Propose { value, .. } => Some(*value),
-            Instruction::Call { operation, .. } => operation.argument.as_i64(),
+        let value = |action: &Action<_, _>| match action {
+            Action::Propose { value, .. } => Some(*value),
+            Action::Call { operation, .. } => operation.argument.as_i64(),
             _ => None,
         };
-        self.steps.iter().filter_map(value).collect()
+        self.actions().filter_map(value).collect()
+    }
+
+    fn actions(&self) -> impl Iterator<Item = &Action<String, Pattern>> {
+        self.steps.iter().filter_map(ScriptStep::action)
     }
 }
 
@@ -360,40 +245,33 @@ fn overtaken_twins(trace: &Trace, step: usize, index: usize) -> usize {
 }
 
 impl ScriptStep {
+    pub(crate) fn action(&self) -> Option<&Action<String, Pattern>> {
+        match &self.task {
+            Task::Perform(action) => Some(action),
+            Task::CheckLiveness { .. } => None,
+        }
+    }
+
     pub(crate) fn pattern(&self) -> Option<&Pattern> {
-        match &self.instruction {
-            Instruction::Handle(_, pattern) => Some(pattern),
-            _ => None,
+        match self.action()?.subject() {
+            Subject::Arrival(pattern) | Subject::Network(pattern) => Some(pattern),
+            Subject::Node(_) => None,
         }
     }
-}
 
-impl Instruction {
+    /// All nodes that the step names.
     pub(crate) fn nodes(&self) -> Vec<&String> {
-        match self {
-            Instruction::Propose { node, .. }
-            | Instruction::Read { node }
-            | Instruction::Call { node, .. }
-            | Instruction::Wait { node, .. }
-            | Instruction::Hold { node, .. }
-            | Instruction::Complete { node }
-            | Instruction::Crash { node, .. } => vec![node],
-            Instruction::WaitTogether { nodes, .. }
-            | Instruction::Serve { nodes, .. }
-            | Instruction::Fill { nodes, .. } => nodes.iter().collect(),
-            Instruction::Operate { node, member, .. } => [node].into_iter().chain(member).collect(),
-            Instruction::Handle(_, pattern) => vec![&pattern.from, &pattern.to],
+        match (&self.task, self.pattern()) {
+            (_, Some(pattern)) => vec![&pattern.from, &pattern.to],
+            (Task::Perform(action), None) => action.nodes(),
+            (Task::CheckLiveness { nodes, .. }, None) => nodes.iter().collect(),
         }
     }
-}
 
-impl Handling {
-    pub(crate) fn action(self, message: usize) -> Action {
-        match self {
-            Handling::Deliver => Action::Deliver { message },
-            Handling::Duplicate => Action::Duplicate { message },
-            Handling::Drop => Action::Drop { message },
-            Handling::DeliverAndCutPower => Action::DeliverAndCutPower { message },
+    /// Takes the power failure out of the step.
+    pub(crate) fn keep_power(&mut self) {
+        if let Task::Perform(action) = &mut self.task {
+            *action = action.with_power();
         }
     }
 }

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::liveness::has_same_symptoms;
 use crate::replay::{replay, replay_changed};
-use crate::script::{Handling, Instruction, Script};
+use crate::script::Script;
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Crash, Trace, WholeTrace};
 use cuts::{Cut, Kind};
@@ -169,17 +169,12 @@ fn apply(cuts: &[Cut], trace: &Trace) -> Script {
     let mut script = Script::from_trace(trace);
     let mut removed = Vec::new();
     for cut in cuts {
-        let softens = match (cut.kind, &mut script.steps[cut.subject].instruction) {
-            (Kind::Soften, Instruction::Crash { kind, .. }) => {
-                *kind = Crash::Kill;
-                true
-            }
-            (Kind::Soften | Kind::Restart, Instruction::Handle(handling, _)) => {
-                *handling = Handling::Deliver;
-                true
-            }
-            _ => false,
-        };
+        let step = &mut script.steps[cut.subject];
+        // A delivery stays when its restart is cut.
+        let softens = cut.kind == Kind::Soften || cut.kind == Kind::Restart && step.pattern().is_some();
+        if softens {
+            step.keep_power();
+        }
         removed.extend(
             cut.steps
                 .iter()
@@ -203,7 +198,7 @@ fn changed_nodes(cuts: &[Cut], trace: &Trace) -> Vec<usize> {
 
 /// The effort of understanding a trace. A power failure counts extra, because it suggests a missing sync.
 fn size(trace: &Trace) -> usize {
-    let weight = |action| match action {
+    let weight = |action: &Action| match action {
         Action::Drop { .. } | Action::Wait { .. } | Action::Duplicate { .. } => 1,
         Action::Deliver { .. } | Action::Propose { .. } | Action::Read { .. } | Action::Call { .. } => 2,
         Action::Crash {
@@ -220,7 +215,7 @@ fn size(trace: &Trace) -> usize {
     };
     trace.steps[..trace.lead_up()]
         .iter()
-        .map(|step| weight(step.action) + usize::from(step.waiting.len() > 1))
+        .map(|step| weight(&step.action) + usize::from(step.action.among().len() > 1))
         .sum()
 }
 
@@ -253,21 +248,12 @@ mod tests {
                 action,
                 elapsed_ms: 1,
                 log: Vec::new(),
-                waiting: Vec::new(),
             });
             Ok(())
         }
 
-        fn call(&mut self, _: usize, _: &crate::Operation) -> Result<(), Stopped> {
-            Err(Stopped)
-        }
-
         fn options(&self) -> &Options {
             &self.options
-        }
-
-        fn wait_together(&mut self, _: &[usize], _: u64) -> Result<(), Stopped> {
-            Err(Stopped)
         }
 
         fn skip_time(&mut self, _: u64) -> Result<(), Stopped> {
@@ -292,7 +278,7 @@ mod tests {
         };
         stepper.begin_round().unwrap();
         for node in [0, 0, 1] {
-            stepper.perform(Action::Wait { node, limit_ms: 1 }).unwrap();
+            stepper.perform(Action::wait(node, 1)).unwrap();
         }
         let found = stepper.trace.clone();
         assert!(shrink(&found, &mut stepper).steps.len() > 1);

@@ -5,9 +5,7 @@ use serde_json::{Value, json};
 use serde::{Deserialize, Serialize};
 
 use crate::saves::Saves;
-use crate::trace::{
-    Action, Attempt, Call, KEYS_PER_ROUND, LivenessCheck, Operation, Request, SavePlace, Trace,
-};
+use crate::trace::{Action, Attempt, Call, KEYS_PER_ROUND, LivenessCheck, Operation, Trace};
 
 /// A system that runs one step at a time.
 pub trait Stepper {
@@ -17,13 +15,10 @@ pub trait Stepper {
     /// Performs a step, waits until the nodes are idle, and appends the step to the trace.
     ///
     /// A message in `action` must be [ready](Trace::is_ready). Messages that a node sends to itself are delivered
-    /// within the step. Calls, fills, holds and requests of the operator have their own functions.
+    /// within the step. A fill consists of other steps; pass it to [`fill`](crate::fill()).
     ///
     /// Any input may be preceded by a further step, for the [overdue timers](Trace::is_overdue_timer) of its node.
     fn perform(&mut self, action: Action) -> Result<(), Stopped>;
-
-    /// Performs an [`Action::Call`].
-    fn call(&mut self, node: usize, operation: &Operation) -> Result<(), Stopped>;
 
     /// The record of the current round.
     fn trace(&self) -> &Trace;
@@ -31,20 +26,11 @@ pub trait Stepper {
     /// What the steps may do.
     fn options(&self) -> &Options;
 
-    /// Performs an [`Action::Wait`] in which the timers of several nodes fire, in the order of their deadlines, until one
-    /// of these nodes sends a message or responds. Overdue timers fire in the order of `nodes`.
-    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped>;
-
     /// Moves all clocks without a step, as if all nodes had been paused.
     fn skip_time(&mut self, ms: u64) -> Result<(), Stopped>;
 
     /// For the liveness check and for fills, which consist of other steps. The messages and calls have to keep their indexes.
     fn trace_mut(&mut self) -> &mut Trace;
-
-    /// Performs an [`Action::Operate`]. Only needed if the options have an operator.
-    fn operate(&mut self, _node: usize, _request: &Request) -> Result<(), Stopped> {
-        Err(Stopped)
-    }
 
     /// Whether the nodes may have saves, and the stepper can hold them.
     fn can_hold_saves(&self) -> bool {
@@ -54,11 +40,6 @@ pub trait Stepper {
     /// Like [`Stepper::begin_round`], for a round that sees the saves of the nodes, and can hold them. Such nodes run more slowly.
     fn begin_round_with_saves(&mut self) -> Result<(), Stopped> {
         self.begin_round()
-    }
-
-    /// Performs an [`Action::Hold`], after completing an earlier hold of the node.
-    fn hold(&mut self, _node: usize, _place: &SavePlace) -> Result<(), Stopped> {
-        Err(Stopped)
     }
 
     /// The saves of the current round. `None` unless it has [begun with saves](Stepper::begin_round_with_saves).

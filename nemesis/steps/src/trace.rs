@@ -8,6 +8,7 @@ mod message;
 mod operator;
 mod repetition;
 mod saves;
+mod stored;
 mod timing;
 mod vote;
 
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use crate::action::{Action, Crash, WRITES_PER_KEY};
 pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
 pub use disagreement::{Disagreement, PrintedLine};
 pub use explanation::{Baseline, Election, Exchange, Explanation, Phase};
@@ -31,6 +33,8 @@ pub use vote::{Vote, VoteEvidence};
 
 /// The record of one stepped round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
+#[schemars(rename = "Trace")]
 pub struct Trace {
     /// The names of the nodes. Other fields refer to a node by its index in this list.
     pub nodes: Vec<String>,
@@ -142,6 +146,8 @@ pub struct Anomaly {
 
 /// One step. It ends when all nodes are idle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(from = "stored::StoredStep", into = "stored::StoredStep")]
+#[schemars(with = "stored::StoredStep", inline)]
 pub struct Step {
     /// What the harness did.
     pub action: Action,
@@ -149,155 +155,6 @@ pub struct Step {
     pub elapsed_ms: u64,
     /// What the nodes logged during the step.
     pub log: Vec<LogLine>,
-    /// For a wait of several nodes: these nodes, in the order in which their overdue timers fired. The action names the
-    /// node that ended the wait. For a fill: the connected nodes.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub waiting: Vec<usize>,
-}
-
-/// What the harness does in a step.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", tag = "do")]
-pub enum Action {
-    /// A new client proposes a value. If the workload is a register, the client writes the value.
-    Propose {
-        /// The node that gets the request.
-        node: usize,
-        /// A positive value.
-        value: i64,
-    },
-    /// A new client reads.
-    Read {
-        /// The node that gets the request.
-        node: usize,
-    },
-    /// A new client calls any function on any key of the round. `calls` has the operation.
-    Call {
-        /// The node that gets the request.
-        node: usize,
-    },
-    /// Clients write many times, one after another, while the messages among some nodes arrive.
-    Fill {
-        /// The node that gets the requests.
-        node: usize,
-        /// The offset of the first key.
-        key: u64,
-        /// The number of writes.
-        count: usize,
-        /// The number of consecutive writes to each key.
-        #[serde(default = "usual_writes_per_key")]
-        per_key: usize,
-    },
-    /// The operator sends a request, or starts a new member. `operator_calls` has the details.
-    Operate {
-        /// The node that gets the request.
-        node: usize,
-    },
-    /// A message arrives.
-    Deliver {
-        /// Index of the message.
-        message: usize,
-    },
-    /// The network makes a copy of a datagram. The copy is a new message, and both stay held.
-    Duplicate {
-        /// Index of the message.
-        message: usize,
-    },
-    /// A message is lost. TCP loses no single message, so its connection is reset, and all messages that the
-    /// connection holds in either direction are lost.
-    Drop {
-        /// Index of the message.
-        message: usize,
-    },
-    /// Time passes on all clocks, and the timers of one node fire, until that node sends a message or responds to a
-    /// client. The timers of other nodes fire late, in later steps.
-    Wait {
-        /// The node whose timers fire.
-        node: usize,
-        /// The longest time that may pass, in milliseconds.
-        limit_ms: u64,
-    },
-    /// A node crashes and restarts. The messages that it has sent stay held; those on TCP connections to it are lost.
-    Crash {
-        /// The node that crashes.
-        node: usize,
-        /// How it crashes.
-        kind: Crash,
-    },
-    /// A message arrives, and its receiver loses power in the first sync after it has sent something, or else when it is idle.
-    /// Then the receiver restarts. The messages that it sent before the sync stay held.
-    DeliverAndCutPower {
-        /// Index of the message.
-        message: usize,
-    },
-    /// The harness will hold a node's next call at a place of saving. `holds` has the details. No time passes.
-    Hold {
-        /// The node that saves.
-        node: usize,
-    },
-    /// The held call of a node completes. If the node has not reached the place, the harness stops waiting for that.
-    Complete {
-        /// The node that saves.
-        node: usize,
-    },
-}
-
-impl Action {
-    /// The node that the step names. `None` if it names a message.
-    pub fn node(self) -> Option<usize> {
-        match self {
-            Action::Propose { node, .. }
-            | Action::Read { node }
-            | Action::Call { node }
-            | Action::Fill { node, .. }
-            | Action::Operate { node }
-            | Action::Wait { node, .. }
-            | Action::Hold { node }
-            | Action::Complete { node }
-            | Action::Crash { node, .. } => Some(node),
-            Action::Deliver { .. }
-            | Action::Duplicate { .. }
-            | Action::Drop { .. }
-            | Action::DeliverAndCutPower { .. } => None,
-        }
-    }
-
-    /// The same step for a message with another index.
-    pub(crate) fn renumbered(mut self, new_index: impl Fn(usize) -> usize) -> Action {
-        if let Action::Deliver { message }
-        | Action::Duplicate { message }
-        | Action::Drop { message }
-        | Action::DeliverAndCutPower { message } = &mut self
-        {
-            *message = new_index(*message);
-        }
-        self
-    }
-
-    /// The message that the step delivers, copies or loses.
-    pub fn message(self) -> Option<usize> {
-        match self {
-            Action::Deliver { message }
-            | Action::Duplicate { message }
-            | Action::Drop { message }
-            | Action::DeliverAndCutPower { message } => Some(message),
-            _ => None,
-        }
-    }
-}
-
-/// How a node crashes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Crash {
-    /// `kill -9`: the node's files keep everything that it wrote.
-    Kill,
-    /// The node's files lose everything that it had not synced.
-    PowerFailure,
-}
-
-fn usual_writes_per_key() -> usize {
-    WRITES_PER_KEY
 }
 
 fn is_zero(number: &u64) -> bool {
@@ -308,9 +165,6 @@ fn is_zero(number: &u64) -> bool {
 pub(crate) const POLL_MS: u64 = 25;
 /// The same for a node that has not reacted to its input at all.
 pub(crate) const SLOW_POLL_MS: u64 = 600;
-
-/// In the usual fill, the first keys end up in a snapshot, and the last keys in the entries after it.
-pub(crate) const WRITES_PER_KEY: usize = 4;
 
 /// A line of a node's output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -383,16 +237,18 @@ impl Trace {
 
     /// The message that arrives in a step.
     pub fn delivered(&self, step: usize) -> Option<usize> {
-        match self.steps[step].action {
-            Action::Deliver { message } | Action::DeliverAndCutPower { message } => Some(message),
-            _ => None,
-        }
+        self.steps[step].action.delivered()
     }
 
     /// The node that acts in a step. `None` if only the network acts.
     pub fn actor(&self, step: usize) -> Option<usize> {
-        let receiver = self.delivered(step).map(|message| self.messages[message].to);
-        self.steps[step].action.node().or(receiver)
+        self.actor_of(&self.steps[step].action)
+    }
+
+    /// The same for an action that need not be in the trace yet.
+    pub fn actor_of(&self, action: &Action) -> Option<usize> {
+        let receiver = action.delivered().map(|message| self.messages[message].to);
+        action.node().or(receiver)
     }
 
     /// The step with the input that a step has handled. That is the step itself, unless it is a short wait of a node
@@ -403,6 +259,7 @@ impl Trace {
         let Action::Wait {
             node,
             limit_ms: limit_ms @ 1..=SLOW_POLL_MS,
+            ..
         } = self.steps[step].action
         else {
             return step;
@@ -416,7 +273,7 @@ impl Trace {
                 && (limit_ms <= POLL_MS || self.sent_in(previous).next().is_none())
         };
         let is_interrupted_wait = |previous: usize| {
-            self.steps[previous].action == self.steps[step].action
+            matches!(self.steps[previous].action, Action::Wait { node: other, limit_ms: ms, .. } if (other, ms) == (node, limit_ms))
                 && self.sent_in(previous).next().is_some()
                 && previous
                     .checked_sub(1)
@@ -465,10 +322,7 @@ impl Trace {
 
     /// Whether a node crashes and restarts in a step.
     pub fn is_restart(&self, step: usize) -> bool {
-        matches!(
-            self.steps[step].action,
-            Action::Crash { .. } | Action::DeliverAndCutPower { .. }
-        )
+        self.steps[step].action.crash().is_some()
     }
 
     /// The step in which a node sent a message, or the original of a copy.
@@ -480,9 +334,9 @@ impl Trace {
     }
 
     /// The node whose call, timer or crash began the chain of messages that has led to an action.
-    pub fn origin(&self, mut action: Action) -> usize {
+    pub fn origin<'a>(&'a self, mut action: &'a Action) -> usize {
         while let Some(message) = action.message() {
-            action = self.steps[self.continued_step(self.messages[message].sent)].action;
+            action = &self.steps[self.continued_step(self.messages[message].sent)].action;
         }
         action.node().expect("a step names a message or a node")
     }

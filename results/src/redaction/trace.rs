@@ -76,5 +76,6 @@ impl Redaction {
                 self.json(value);
             }
         }
+        trace.restore_actions();
     }
 }

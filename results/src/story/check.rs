@@ -41,11 +41,7 @@ pub fn check(trace: &Trace) -> Result<(), String> {
     for (index, step) in trace.steps.iter().enumerate() {
         let place = Place("steps", index);
         place.refers_to("node", step.log.iter().map(|line| line.node), 0..nodes)?;
-        place.refers_to(
-            "node",
-            step.waiting.iter().copied().chain(step.action.node()),
-            0..nodes,
-        )?;
+        place.refers_to("node", step.action.nodes().into_iter().copied(), 0..nodes)?;
         if let Some(message) = step.action.message() {
             place.refers_to("message", [message], 0..messages)?;
             if trace.messages[message].sent >= index {

@@ -82,7 +82,7 @@ impl Story<'_> {
                 .calls
                 .iter()
                 .filter(|call| call.started == step || call.ended == Some(step));
-            let action = trace.steps[step].action;
+            let action = &trace.steps[step].action;
             if step == trace.lead_up()
                 || step + 1 == trace.steps.len()
                 || trace.is_restart(step)

@@ -340,6 +340,7 @@ mod tests {
             key: 7_000_000,
             steps: vec![steps::Step {
                 action: steps::Action::Fill {
+                    among: Vec::new(),
                     node: 0,
                     key: 3,
                     count: 1,
@@ -347,7 +348,6 @@ mod tests {
                 },
                 elapsed_ms: 0,
                 log: Vec::new(),
-                waiting: Vec::new(),
             }],
             ..Trace::default()
         })

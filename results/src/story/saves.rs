@@ -2,7 +2,7 @@
 
 use super::Story;
 use history::text::visible;
-use steps::{Action, Crash};
+use steps::Crash;
 
 const PHRASE_CHARS_MAX: usize = 160;
 
@@ -43,10 +43,8 @@ impl Story<'_> {
 
     /// `n2 is killed, and restarts`
     pub(super) fn crash_event(&self, step: usize, node: usize) -> String {
-        let crash = match self.trace.steps[step].action {
-            Action::Crash {
-                kind: Crash::Kill, ..
-            } => "is killed",
+        let crash = match self.trace.steps[step].action.crash() {
+            Some(Crash::Kill) => "is killed",
             _ => "loses power",
         };
         format!(

@@ -232,7 +232,7 @@ impl Story<'_> {
                     self.node(node)
                 ))]]
             }
-            Action::Propose { node, .. } | Action::Read { node } | Action::Call { node } => {
+            Action::Propose { node, .. } | Action::Read { node } | Action::Call { node, .. } => {
                 let caller = Span::plain(format!("client calls {}: ", self.node(node)));
                 vec![[vec![caller], self.request(step)].concat()]
             }
@@ -292,7 +292,7 @@ impl Story<'_> {
                 ))]]
             }
             Action::Crash { node, .. } => vec![vec![Span::new(self.crash_event(step, node), Style::Fault)]],
-            Action::Hold { node } | Action::Complete { node } => {
+            Action::Hold { node, .. } | Action::Complete { node } => {
                 let style = if self.changes_save(step) {
                     Style::Fault
                 } else {

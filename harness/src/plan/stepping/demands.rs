@@ -16,7 +16,6 @@ pub fn problem(system: &System, chosen: &Chosen, demand: &Demand<'_>) -> Option<
         _ if chosen.kind.model == Model::Decree => {
             Some("a decree has no \"fill\" and no \"operate\"; remove the step".to_owned())
         }
-        Demand::Fill => None,
         Demand::Request(request) => request_problem(system, request),
     }
 }

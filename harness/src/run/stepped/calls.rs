@@ -281,14 +281,11 @@ impl<'a> Calls<'a> {
     /// A learner that knows a value would end every proposal at its first read, and the search would stop steering
     /// the proposals that might choose another value. So from then on, a client reads from a learner only when its
     /// own proposal has reached one, or its node has fallen silent.
-    pub fn read_again(&self, trace: &Trace, action: Action, is_silent: bool) -> bool {
+    pub fn read_again(&self, trace: &Trace, action: &Action, is_silent: bool) -> bool {
         let has_value = |call: &Call| matches!(&call.outcome, Outcome::Ok(value) if !value.is_null());
-        let is_due = match action {
-            Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
-                self.plan.layout[trace.messages[message].to].serves("read")
-            }
-            Action::Wait { .. } => is_silent,
-            _ => false,
+        let is_due = match action.delivered() {
+            Some(message) => self.plan.layout[trace.messages[message].to].serves("read"),
+            None => is_silent && matches!(action, Action::Wait { .. }),
         };
         let proposers =
             if trace.liveness_check.is_some() || trace.has_keys() || !trace.calls.iter().any(has_value) {

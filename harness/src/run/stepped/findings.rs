@@ -155,16 +155,15 @@ mod tests {
             node: 0,
             kind: Crash::Kill,
         };
-        let wait = Action::Wait { node: 0, limit_ms: 1 };
+        let wait = Action::wait(0, 1);
         let step = |action| Step {
             action,
             elapsed_ms: 0,
             log: Vec::new(),
-            waiting: Vec::new(),
         };
         let trace = Trace {
             key: round,
-            steps: vec![step(if has_restart { restart } else { wait }), step(wait)],
+            steps: vec![step(if has_restart { restart } else { wait.clone() }), step(wait)],
             exit: Some(Exit {
                 node: 0,
                 status: status.to_owned(),

@@ -228,8 +228,8 @@ fn is_early(trace: &Trace, node: usize) -> bool {
         .messages
         .iter()
         .filter(|it| it.to == node && it.from != node);
-    let is_network = |action| matches!(action, Action::Wait { .. } | Action::Drop { .. });
-    trace.steps.last().is_some_and(|step| is_network(step.action))
+    let is_network = |action: &Action| matches!(action, Action::Wait { .. } | Action::Drop { .. });
+    trace.steps.last().is_some_and(|step| is_network(&step.action))
         && !incoming.any(|it| matches!(it.fate, Fate::Delivered(_)))
 }
 

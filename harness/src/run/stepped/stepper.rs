@@ -29,8 +29,8 @@ use cluster::network::{HoldEvents, MessageId};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use steps::{
-    Action, Crash, Fate, LivenessCheck, MemberStep, Message, Operation, Options, Request, SavePlace, Saves,
-    Stepper, Stopped, Trace, WholeTrace,
+    Action, Crash, Fate, LivenessCheck, MemberStep, Message, Operation, Options, Saves, Stepper, Stopped,
+    Trace, WholeTrace,
 };
 use tokio::sync::watch;
 
@@ -244,7 +244,9 @@ impl<'a> ClusterStepper<'a> {
             self.round.has_suspected_stall |= is_late && is_confirming == Some(true);
             self.round.interruption.get_or_insert(Interruption::Stopped);
         } else if self.round.interruption.is_none() {
-            self.round.interruption = work(self).err();
+            // A step that consists of other steps already has their interruption.
+            let interruption = work(self).err();
+            self.round.interruption = self.round.interruption.take().or(interruption);
         }
         if self.round.interruption.is_some() {
             Err(Stopped)
@@ -266,14 +268,12 @@ impl<'a> ClusterStepper<'a> {
         self.attempt(|stepper| stepper.begin(watches_saves))
     }
 
-    fn step(&mut self, action: Action) -> Stepped {
-        self.round.has_broken_connection |= match action {
-            Action::Crash { .. } | Action::DeliverAndCutPower { .. } => true,
-            Action::Drop { message } => self.trace.messages[message].connection.is_some(),
-            _ => false,
-        };
+    fn step(&mut self, mut action: Action) -> Stepped {
+        let is_reset =
+            matches!(action, Action::Drop { message } if self.trace.messages[message].connection.is_some());
+        self.round.has_broken_connection |= is_reset || action.crash().is_some();
         let known = self.trace.steps.len();
-        self.begin_step(action)?;
+        self.begin_step(&action)?;
         // A timeout may have closed the connection of the message.
         if self.trace.steps.len() > known
             && action
@@ -283,46 +283,63 @@ impl<'a> ClusterStepper<'a> {
             return Ok(());
         }
         match action {
-            Action::Wait { node, limit_ms: 0 }
-                if self.setup.rules.conditions.timers_first && self.nodes.has_poller(node) =>
-            {
-                return self.fire_overdue_timers(node).map(drop);
-            }
             Action::Propose { node, value } => {
                 let is_possible = self.prepare_proposal(node)?;
-                let proposal = self.calls.operation(Some(value));
-                self.calls.start(&mut self.trace, node, &proposal, is_possible);
-                self.resume_after_input(node)?;
+                self.start_call(node, &self.calls.operation(Some(value)), is_possible)?;
             }
-            Action::Read { node } => return self.start_call(node, &self.calls.operation(None), action),
-            Action::Call { .. } | Action::Fill { .. } | Action::Operate { .. } | Action::Hold { .. } => {
-                unreachable!("{action:?} has its own function")
+            Action::Read { node } => self.start_call(node, &self.calls.operation(None), true)?,
+            Action::Call { node, ref operation } => self.start_call(node, operation, true)?,
+            Action::Fill {
+                ref among,
+                key,
+                count,
+                per_key,
+                ..
+            } => {
+                return steps::fill(self, among, key, count, per_key)
+                    .map_err(|Stopped| Interruption::Stopped);
             }
+            Action::Operate { node, ref request } => self.operate(node, request)?,
             Action::Deliver { message } => return self.deliver(message).and_then(|()| self.record(action)),
             Action::Duplicate { message } => self.duplicate(message),
             Action::Drop { message } => {
                 self.nodes.network.lose(self.ids[message]);
                 self.nodes.resume(self.trace.messages[message].from);
             }
-            Action::Wait { node, limit_ms } => {
+            Action::Wait {
+                node,
+                limit_ms: 0,
+                ref among,
+            } if among.is_empty()
+                && self.setup.rules.conditions.timers_first
+                && self.nodes.has_poller(node) =>
+            {
+                return self.fire_overdue_timers(node).map(drop);
+            }
+            Action::Wait {
+                ref mut node,
+                ref among,
+                limit_ms,
+            } => {
                 let has_responded = || self.calls.has_response() || self.operator.has_response();
-                self.nodes
-                    .wait(&[node], Duration::from_millis(limit_ms), has_responded)?;
+                let nodes = if among.is_empty() { &[*node] } else { &among[..] };
+                *node = self
+                    .nodes
+                    .wait(nodes, Duration::from_millis(limit_ms), has_responded)?;
                 return self.record(action);
             }
             Action::Crash { node, kind } => self.crash_and_restart(node, kind)?,
-            Action::Complete { node } => self.complete_save(node),
             Action::DeliverAndCutPower { message } => self.deliver_and_cut_power(message)?,
+            Action::Hold { node, place } => return self.hold(node, place),
+            Action::Complete { node } => self.complete_save(node),
         }
         self.nodes.settle()?;
         self.record(action)
     }
 
-    fn start_call(&mut self, node: usize, operation: &Operation, action: Action) -> Stepped {
-        self.calls.start(&mut self.trace, node, operation, true);
-        self.resume_after_input(node)?;
-        self.nodes.settle()?;
-        self.record(action)
+    fn start_call(&mut self, node: usize, operation: &Operation, is_possible: bool) -> Stepped {
+        self.calls.start(&mut self.trace, node, operation, is_possible);
+        self.resume_after_input(node)
     }
 
     /// The turn of a node that spins begins only when its input has arrived.
@@ -459,45 +476,12 @@ impl Stepper for ClusterStepper<'_> {
         self.attempt_round(true)
     }
 
-    fn hold(&mut self, node: usize, place: &SavePlace) -> Result<(), Stopped> {
-        self.attempt(|stepper| stepper.begin_hold(node, place))
-    }
-
     fn saves(&self) -> Option<&Saves> {
         (!self.nodes.watchers.is_empty()).then_some(&self.saves)
     }
 
     fn perform(&mut self, action: Action) -> Result<(), Stopped> {
         self.attempt(|stepper| stepper.step(action))
-    }
-
-    fn call(&mut self, node: usize, operation: &Operation) -> Result<(), Stopped> {
-        self.attempt(|stepper| {
-            stepper.begin_step(Action::Call { node })?;
-            stepper.start_call(node, operation, Action::Call { node })
-        })
-    }
-
-    fn operate(&mut self, node: usize, request: &Request) -> Result<(), Stopped> {
-        self.attempt(|stepper| stepper.operator_step(node, request))
-    }
-
-    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {
-        self.attempt(|stepper| {
-            stepper.nodes.begin_step()?;
-            let has_responded = || stepper.calls.has_response() || stepper.operator.has_response();
-            let node = stepper
-                .nodes
-                .wait(nodes, Duration::from_millis(limit_ms), has_responded)?;
-            stepper.record(Action::Wait { node, limit_ms })?;
-            stepper
-                .trace
-                .steps
-                .last_mut()
-                .expect("the step was recorded")
-                .waiting = nodes.to_vec();
-            Ok(())
-        })
     }
 
     fn skip_time(&mut self, ms: u64) -> Result<(), Stopped> {

@@ -76,7 +76,7 @@ impl CalmRound<'_> {
         let mut nodes = Vec::from_iter(nodes);
         nodes.sort_by_key(|&node| trace.messages.iter().rposition(|it| it.from == node));
         if !self.is_over() {
-            self.stepper.wait_together(&nodes, WAIT_MS)?;
+            self.stepper.perform(Action::wait_among(&nodes, WAIT_MS))?;
         }
         self.deliver_all()
     }
@@ -110,7 +110,10 @@ impl CalmRound<'_> {
         if self.is_over() {
             return Ok(false);
         }
-        self.stepper.call(node, operation)?;
+        self.stepper.perform(Action::Call {
+            node,
+            operation: operation.clone(),
+        })?;
         self.finish_call()
     }
 

@@ -3,7 +3,7 @@
 use super::{events, explain, first_link};
 use crate::baseline::Conversation;
 use crate::replay::replay_changed;
-use crate::script::{Handling, Instruction, Script};
+use crate::script::Script;
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::Trace;
 
@@ -35,9 +35,9 @@ pub fn examine(mut trace: Trace, stepper: &mut impl Stepper) -> Trace {
 /// Whether the finding disappears without the restart of a step. A replay that differs even before that step shows nothing.
 fn is_needed(trace: &Trace, restart: usize, stepper: &mut impl Stepper) -> Result<bool, Stopped> {
     let mut script = Script::from_trace(trace);
-    match &mut script.steps[restart].instruction {
-        Instruction::Handle(handling, _) => *handling = Handling::Deliver,
-        _ => drop(script.steps.remove(restart)),
+    match script.steps[restart].pattern() {
+        Some(_) => script.steps[restart].keep_power(),
+        None => drop(script.steps.remove(restart)),
     }
     let replayed = replay_changed(&script, &Vec::from_iter(trace.actor(restart)), stepper)?;
     let differs_early = replayed.first_failure().is_some_and(|it| it.step <= restart);

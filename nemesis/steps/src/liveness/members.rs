@@ -29,7 +29,8 @@ pub(super) fn confirm_removals(stepper: &mut dyn Stepper, nodes: &[usize]) -> Re
             && !trace.has_finding()
             && !certain_members_suffice(stepper, nodes)
         {
-            stepper.operate(node, &MemberStep::Confirm.request(node))?;
+            let request = MemberStep::Confirm.request(node);
+            stepper.perform(crate::Action::Operate { node, request })?;
         }
     }
     Ok(())

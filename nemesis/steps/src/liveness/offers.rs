@@ -5,27 +5,12 @@
 
 use std::collections::VecDeque;
 
-use crate::stepper::{Options, Stepper, Stopped, Store};
+use crate::stepper::{Options, Store};
 use crate::trace::{Action, Call, LivenessCheck, Operation, Outcome, Trace};
 
 /// Clients retry after each of this many first waits, and then this often in a span.
 const EAGER_WAITS: usize = 6;
 const RETRIES_PER_SPAN: u64 = 16;
-
-/// A call at a node.
-pub(super) enum Offer {
-    Decree(Action),
-    Store(usize, Operation),
-}
-
-impl Offer {
-    pub(super) fn perform(&self, stepper: &mut dyn Stepper) -> Result<(), Stopped> {
-        match self {
-            Offer::Decree(action) => stepper.perform(*action),
-            Offer::Store(node, operation) => stepper.call(*node, operation),
-        }
-    }
-}
 
 /// The call that has to succeed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -131,7 +116,7 @@ impl Offers {
     }
 
     /// The call that is due at this time. The caller has to perform it.
-    pub(super) fn next(&mut self, trace: &Trace, now_ms: u64) -> Option<Offer> {
+    pub(super) fn next(&mut self, trace: &Trace, now_ms: u64) -> Option<Action> {
         if self.pass.is_empty() && now_ms >= self.next_pass_ms {
             self.next_pass_ms = now_ms + self.span_ms.div_ceil(RETRIES_PER_SPAN);
             let calls = &trace.calls[self.first_call..];
@@ -183,22 +168,26 @@ impl Offers {
         })
     }
 
-    fn offer(&self, trace: &Trace, node: usize, is_read: bool) -> Offer {
+    fn offer(&self, trace: &Trace, node: usize, is_read: bool) -> Action {
         match &self.store {
-            Some(store) if is_read => Offer::Store(node, store.read(self.key)),
+            Some(store) if is_read => Action::Call {
+                node,
+                operation: store.read(self.key),
+            },
             Some(store) => {
                 let is_unused = trace.calls[self.first_call..]
                     .iter()
                     .all(|call| call.outcome == Outcome::Fail);
                 let update = self.update.clone().filter(|_| is_unused);
-                Offer::Store(node, update.unwrap_or_else(|| store.write(trace, self.key)))
+                let operation = update.unwrap_or_else(|| store.write(trace, self.key));
+                Action::Call { node, operation }
             }
-            None if is_read => Offer::Decree(Action::Read { node }),
+            None if is_read => Action::Read { node },
             // The value fits in a byte, and differs from the other values of the search.
-            None => Offer::Decree(Action::Propose {
+            None => Action::Propose {
                 node,
                 value: 105 + 10 * (trace.calls.len() % 15) as i64,
-            }),
+            },
         }
     }
 

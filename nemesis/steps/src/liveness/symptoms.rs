@@ -139,7 +139,10 @@ mod tests {
     fn a_smaller_stall_needs_the_symptoms_of_the_original() {
         let of_store = |message, line| {
             let mut trace = stall(8, message, (1, line));
-            trace.steps[0].action = crate::Action::Call { node: 0 };
+            trace.steps[0].action = crate::Action::Call {
+                node: 0,
+                operation: Default::default(),
+            };
             trace
         };
         let original = of_store("SNAPSHOT 4", "installed 4");

@@ -23,7 +23,9 @@ fn is_on_time(elapsed_ms: u64, recorded_ms: u64) -> bool {
 /// time, jitter decides which of them fires a pause late.
 pub(super) fn is_shifted(wait: &Step, recorded_ms: u64) -> bool {
     let lateness_ms = match wait.action {
-        Action::Wait { limit_ms, .. } if wait.waiting.len() > 1 => limit_ms / u64::from(FAIR_PAUSES_MIN),
+        Action::Wait { limit_ms, .. } if wait.action.among().len() > 1 => {
+            limit_ms / u64::from(FAIR_PAUSES_MIN)
+        }
         _ => 0,
     };
     !is_on_time(wait.elapsed_ms, recorded_ms)
@@ -34,14 +36,14 @@ impl Replay<'_> {
     /// A random timeout may be longer than in the recorded round, so that the timer is not due yet.
     pub(super) fn fire_overdue_timer(&mut self, node: usize) -> Result<(), Stopped> {
         let known = self.stepper.trace().steps.len();
-        self.perform(Action::Wait { node, limit_ms: 0 })?;
+        self.perform(Action::wait(node, 0))?;
         if self.stepper.trace().steps.len() > known {
             return Ok(());
         }
         self.note(Kind::NotOverdue(self.stepper.trace().nodes[node].clone()));
         if self.has_recorded_state() {
             let limit_ms = LATE_MESSAGE_MS;
-            self.perform(Action::Wait { node, limit_ms })?;
+            self.perform(Action::wait(node, limit_ms))?;
         }
         Ok(())
     }
@@ -53,7 +55,7 @@ impl Replay<'_> {
         let mut elapsed_ms = 0;
         for _ in 0..=EXTRA_WAITS_MAX {
             let known = self.stepper.trace().messages.len();
-            self.perform(Action::Wait { node, limit_ms })?;
+            self.perform(Action::wait(node, limit_ms))?;
             let trace = self.stepper.trace();
             elapsed_ms += trace.steps.last().map_or(0, |step| step.elapsed_ms);
             let is_futile =
@@ -106,7 +108,7 @@ impl Replay<'_> {
     fn has_come_one_wait_early(&self, message: usize) -> bool {
         let (steps, sent) = (&self.script.steps, self.stepper.trace().messages[message].sent);
         self.replayed.origins.get(sent).is_some_and(|&origin| {
-            origin + 1 == self.position && steps[origin].instruction == steps[self.position].instruction
+            origin + 1 == self.position && steps[origin].task == steps[self.position].task
         })
     }
 
@@ -128,7 +130,7 @@ impl Replay<'_> {
         patterns().any(|pattern| pattern.sent_in.is_some())
             && steps
                 .get(self.position + 1)
-                .is_some_and(|next| next.instruction != steps[self.position].instruction)
+                .is_some_and(|next| next.task != steps[self.position].task)
             && trace
                 .calls
                 .iter()
@@ -147,7 +149,7 @@ impl Replay<'_> {
             return Ok(false);
         };
         let limit_ms = LATE_MESSAGE_MS;
-        self.perform(Action::Wait { node, limit_ms }).map(|()| true)
+        self.perform(Action::wait(node, limit_ms)).map(|()| true)
     }
 
     /// Whether the nodes should be in their recorded state: no step has been removed, and none has failed.

@@ -23,7 +23,7 @@ pub fn anomalies(trace: &Trace) -> Vec<Anomaly> {
     // For each step, the first step of its attempt.
     let mut attempts: Vec<usize> = Vec::new();
     let mut found = Vec::new();
-    for (step, action) in trace.steps.iter().map(|step| step.action).enumerate() {
+    for (step, action) in trace.steps.iter().map(|step| &step.action).enumerate() {
         attempts.push(
             action
                 .message()

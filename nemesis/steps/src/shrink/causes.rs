@@ -124,12 +124,7 @@ impl<'a> Causes<'a> {
 
     /// If the step delivers a response, the step that sent the request.
     pub(super) fn request_of(&self, step: usize) -> Option<usize> {
-        let delivered = |step: usize| match self.trace.steps[step].action {
-            Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
-                Some(&self.trace.messages[message])
-            }
-            _ => None,
-        };
+        let delivered = |step: usize| Some(&self.trace.messages[self.trace.delivered(step)?]);
         let response = delivered(step)?;
         let original = response
             .copy_of
@@ -162,8 +157,8 @@ impl<'a> Causes<'a> {
     /// A crash, the later waits that send something to its node, and their effects except for the chains that lead to a
     /// result. Empty if the step is no crash, or has no such wait.
     pub(super) fn restart(&self, crash: usize) -> Vec<usize> {
-        let (trace, action) = (self.trace, self.trace.steps[crash].action);
-        if !matches!(action, Action::Crash { .. } | Action::DeliverAndCutPower { .. }) {
+        let trace = self.trace;
+        if !trace.is_restart(crash) {
             return Vec::new();
         }
         let node = trace.actor(crash);
@@ -217,7 +212,7 @@ impl<'a> Causes<'a> {
     fn nodes_of(&self, step: usize) -> Vec<usize> {
         let messages = &self.trace.messages;
         let mut nodes = Vec::from_iter(self.trace.actor(step));
-        nodes.extend(&self.trace.steps[step].waiting);
+        nodes.extend(self.trace.steps[step].action.among());
         // The operator acts on what all nodes list as their members.
         if self
             .trace

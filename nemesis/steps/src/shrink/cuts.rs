@@ -74,7 +74,7 @@ impl Cut {
 pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
     let causes = Causes::new(trace);
     let all = || 0..trace.steps.len();
-    let action = |step: usize| trace.steps[step].action;
+    let action = |step: usize| &trace.steps[step].action;
     let has_keys = trace.has_keys();
     let (mut cuts, mut campaigns) = (Vec::new(), Vec::new());
     if has_keys {
@@ -170,13 +170,7 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
             add(Kind::Restart, step, causes.restart(step), 0.6);
         }
         match action(step) {
-            Action::Crash {
-                kind: Crash::PowerFailure,
-                ..
-            }
-            | Action::DeliverAndCutPower { .. } => {
-                add(Kind::Soften, step, vec![step], 0.7);
-            }
+            it if it.crash() == Some(Crash::PowerFailure) => add(Kind::Soften, step, vec![step], 0.7),
             Action::Fill { count: 8.., .. } => add(Kind::Soften, step, vec![step], 0.6),
             // A variant of a store tries that with each chain.
             Action::Wait { .. } if chain.len() > 1 && !is_forced(&chain) && !has_keys => {

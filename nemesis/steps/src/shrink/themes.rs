@@ -81,7 +81,7 @@ pub(super) fn propose(trace: &Trace, causes: &Causes<'_>, campaigns: &[Campaign]
         themes.add_classes(reign[0]..reign[1]);
     }
     themes.add_keys();
-    let is_shared = |&step: &usize| trace.steps[step].waiting.len() > 1 && !trace.is_fill(step);
+    let is_shared = |&step: &usize| trace.steps[step].action.among().len() > 1 && !trace.is_fill(step);
     let shared = Vec::from_iter((0..trace.steps.len()).filter(is_shared));
     themes.add(Kind::SingleWaits, 0, shared, 0.8);
     themes.cuts
@@ -296,8 +296,8 @@ impl Themes<'_> {
                 .any(|it| it.started == step && it.argument.is_none())
         };
         let waits_again = |node: usize| {
-            let next = trace.steps.get(step + 1).map(|it| it.action);
-            matches!(next, Some(Action::Wait { node: own, .. }) if own == node)
+            let next = trace.steps.get(step + 1).map(|it| &it.action);
+            matches!(next, Some(&Action::Wait { node: own, .. }) if own == node)
         };
         match trace.steps[step].action {
             Action::Call { .. } if is_read() => vec![Class::Reads],
@@ -320,7 +320,10 @@ impl Themes<'_> {
             Action::Drop { .. } => vec![Class::Losses],
             Action::Operate { .. } => vec![Class::Operator],
             Action::Hold { .. } | Action::Complete { .. } => vec![Class::Holds],
-            _ => Vec::new(),
+            Action::Propose { .. }
+            | Action::Read { .. }
+            | Action::Duplicate { .. }
+            | Action::DeliverAndCutPower { .. } => Vec::new(),
         }
     }
 

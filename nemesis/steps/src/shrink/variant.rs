@@ -21,10 +21,9 @@ mod twins;
 
 use super::campaigns::{Campaign, campaigns};
 use super::cuts::{Cut, Kind, smaller_fill};
-use crate::fill::fill;
 use crate::liveness::{self, KnownSymptoms, Rigour};
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Crash, Fate, SLOW_POLL_MS, Trace};
+use crate::trace::{Action, Fate, SLOW_POLL_MS, Trace};
 use twins::Twins;
 
 /// The limit of a wait that has to end with a message.
@@ -77,6 +76,14 @@ pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) ->
         })?,
     }
     Ok(variant.origins)
+}
+
+fn softened(action: &Action) -> Action {
+    let mut action = action.with_power();
+    if let Action::Fill { count, .. } = &mut action {
+        *count = smaller_fill(*count);
+    }
+    action
 }
 
 fn poll_ms(trace: &Trace) -> Option<u64> {
@@ -162,12 +169,12 @@ impl Variant<'_> {
         let is_orphan =
             (recorded.action.message()).is_some_and(|it| self.is_removed(original.messages[it].sent));
         match recorded.action {
-            Action::Wait { node, .. } if original.polled_input(step).is_some() => {
+            Action::Wait { node, limit_ms, .. } if original.polled_input(step).is_some() => {
                 if first > 0
                     && self.now().actor(first - 1) == Some(node)
                     && !matches!(self.now().steps[first - 1].action, Action::Wait { .. })
                 {
-                    self.perform(recorded.action)?;
+                    self.wait(&[node], limit_ms)?;
                     self.pair(step, first);
                     self.continue_exchange(step)?;
                 }
@@ -193,32 +200,11 @@ impl Variant<'_> {
                     self.perform(Action::Duplicate { message })?;
                 }
             }
-            Action::Wait { node, limit_ms } => self.play_wait(step, node, limit_ms)?,
-            Action::Call { node } => {
-                let call = original.calls.iter().find(|call| call.started == step);
-                let operation = call.expect("the step has started a call").operation();
-                self.act(|stepper| stepper.call(node, &operation))?;
-            }
-            Action::Operate { node } => {
-                let call = original.operator_call(step).expect("the step has sent a request");
-                self.act(|stepper| stepper.operate(node, &call.request))?;
-            }
-            Action::Fill {
-                key, count, per_key, ..
-            } => {
-                let count = if is_soft { smaller_fill(count) } else { count };
-                self.act(|stepper| fill(stepper, &recorded.waiting, key, count, per_key).map(drop))?;
-            }
-            Action::Hold { node } => {
-                let hold = original.hold_begun_in(step).expect("the step has begun a hold");
-                self.act(|stepper| stepper.hold(node, &hold.place))?;
-            }
+            Action::Wait { node, limit_ms, .. } => self.play_wait(step, node, limit_ms)?,
             Action::Complete { node } if self.now().open_hold(node).is_none() => {}
-            Action::Crash { node, .. } if is_soft => {
-                let kind = Crash::Kill;
-                self.perform(Action::Crash { node, kind })?;
-            }
-            action => self.perform(action)?,
+            _ if is_soft => self.perform(softened(&recorded.action))?,
+            // A kind of step needs a case only if its index of a message, or its purpose, changes with the earlier steps.
+            _ => self.perform(recorded.action.clone())?,
         }
         self.pair(step, first);
         Ok(())
@@ -233,7 +219,7 @@ impl Variant<'_> {
 
     fn play_wait(&mut self, step: usize, node: usize, mut limit_ms: u64) -> Played {
         let (original, awaited) = (self.original, self.awaited(step));
-        let mut nodes = original.steps[step].waiting.clone();
+        let mut nodes = original.steps[step].action.among().to_vec();
         if nodes.is_empty() || self.edits[step] == Edit::Soften {
             nodes = vec![node];
         }
@@ -276,8 +262,8 @@ impl Variant<'_> {
 
     fn wait(&mut self, nodes: &[usize], limit_ms: u64) -> Played {
         match *nodes {
-            [node] => self.perform(Action::Wait { node, limit_ms }),
-            _ => self.act(|stepper| stepper.wait_together(nodes, limit_ms)),
+            [node] => self.perform(Action::wait(node, limit_ms)),
+            _ => self.perform(Action::wait_among(nodes, limit_ms)),
         }
     }
 }

@@ -56,7 +56,7 @@ impl Attempt {
 }
 
 /// The request of a call.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Operation {
     /// The function in the history.
     pub function: String,

@@ -281,10 +281,10 @@ impl Trace {
 
     /// Whether the round ends with a node that exits when it is restarted.
     pub fn is_failed_restart(&self) -> bool {
-        let last = self.steps.last().map(|step| step.action);
+        let last = self.steps.last().map(|step| &step.action);
         self.exit
             .as_ref()
-            .is_some_and(|exit| matches!(last, Some(Action::Crash { node, .. }) if node == exit.node))
+            .is_some_and(|exit| matches!(last, Some(&Action::Crash { node, .. }) if node == exit.node))
     }
 
     /// The number of steps that lead to the liveness check, or of all steps. Only these can be shrunk.

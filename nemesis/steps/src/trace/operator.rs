@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use super::{Outcome, Trace};
 
 /// What an operator asks of a node.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "OperatorRequest")]
-pub struct Request {
+pub struct Request<Node = usize> {
     /// The name of a table in `[operator]`, or `remove`, `add`, `join` or `confirm`.
     pub name: String,
     /// The node that the request is about, if it names one.
-    pub member: Option<usize>,
+    pub member: Option<Node>,
 }
 
 /// A request of the operator, and its outcome.

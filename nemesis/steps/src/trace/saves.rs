@@ -7,7 +7,7 @@ use super::{Action, Trace};
 use crate::file_names::{matches_glob, pattern};
 
 /// What a call does to a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum FileAction {
     /// Creates a file, a directory or a link.
@@ -15,6 +15,7 @@ pub enum FileAction {
     /// Sets the length of a file, or empties it while opening it.
     Truncate,
     /// Writes to a file, or reserves space in it.
+    #[default]
     Write,
     /// Syncs a file.
     Sync,
@@ -39,7 +40,7 @@ pub struct FileCall {
 }
 
 /// A place at which a program saves, in a form that fits all nodes and all rounds.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct SavePlace {
     /// What the call does.
     pub call: FileAction,

@@ -9,8 +9,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use steps::{
-    Action, Attempt, Call, Crash, Exit, Fate, LogLine, MemberStep, Message, Operation, Options, Outcome,
-    Request, Step, Stepper, Stopped, Trace,
+    Action, Attempt, Call, Crash, Exit, Fate, LogLine, MemberStep, Message, Options, Outcome, Step, Stepper,
+    Stopped, Trace,
 };
 
 use super::registers::{Command, first_attempt, has_one_value, is_linearizable};
@@ -455,7 +455,6 @@ impl<R: Replica> Cluster<R> {
                 .iter_mut()
                 .flat_map(|it| it.1.lines.drain(..))
                 .collect(),
-            waiting: Vec::new(),
         });
     }
 }
@@ -485,8 +484,19 @@ impl<R: Replica> Stepper for Cluster<R> {
         Ok(())
     }
 
-    fn perform(&mut self, action: Action) -> Result<(), Stopped> {
-        self.spend(1)?;
+    fn perform(&mut self, mut action: Action) -> Result<(), Stopped> {
+        if let Action::Fill {
+            ref among,
+            key,
+            count,
+            per_key,
+            ..
+        } = action
+        {
+            return steps::fill(self, among, key, count, per_key);
+        }
+        let is_request = matches!(action, Action::Call { .. } | Action::Operate { .. });
+        self.spend(1 + i64::from(is_request))?;
         let start_ms = self.now_ms;
         assert!(
             action
@@ -525,7 +535,20 @@ impl<R: Replica> Stepper for Cluster<R> {
                     index == message || connection.is_some() && other.connection == connection
                 });
             }
-            Action::Wait { node, limit_ms } => drop(self.wait(&[node], limit_ms)),
+            Action::Wait {
+                ref mut node,
+                ref among,
+                limit_ms,
+            } => {
+                *node = self.wait(
+                    if among.is_empty() {
+                        std::slice::from_ref(node)
+                    } else {
+                        among
+                    },
+                    limit_ms,
+                );
+            }
             Action::Crash { node, kind } => {
                 let disk = self.replicas[node].0.disks()[usize::from(kind == Crash::PowerFailure)];
                 self.restart(node, disk.clone());
@@ -534,30 +557,20 @@ impl<R: Replica> Stepper for Cluster<R> {
                 self.begin_call(node, "propose", 0, Some(value.into()), Attempt::First)
             }
             Action::Read { node } => self.begin_call(node, "read", 0, None, Attempt::First),
+            Action::Call { node, ref operation } => {
+                let argument = Some(operation.argument.clone()).filter(|argument| !argument.is_null());
+                self.begin_call(
+                    node,
+                    &operation.function,
+                    operation.key,
+                    argument,
+                    operation.attempt,
+                );
+            }
+            Action::Operate { node, ref request } => self.send_request(node, request),
             _ => panic!("{action:?}"),
         }
-        self.record(action, start_ms);
-        Ok(())
-    }
-
-    fn call(&mut self, node: usize, operation: &Operation) -> Result<(), Stopped> {
-        self.spend(2)?;
-        let argument = Some(operation.argument.clone()).filter(|argument| !argument.is_null());
-        self.begin_call(
-            node,
-            &operation.function,
-            operation.key,
-            argument,
-            operation.attempt,
-        );
-        self.record(Action::Call { node }, self.now_ms);
-        Ok(())
-    }
-
-    fn operate(&mut self, node: usize, request: &Request) -> Result<(), Stopped> {
-        self.spend(2)?;
-        self.send_request(node, request);
-        self.record(Action::Operate { node }, self.now_ms);
+        self.record(action, if is_request { self.now_ms } else { start_ms });
         Ok(())
     }
 
@@ -578,14 +591,6 @@ impl<R: Replica> Stepper for Cluster<R> {
 
     fn trace_mut(&mut self) -> &mut Trace {
         &mut self.trace
-    }
-
-    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {
-        self.spend(1)?;
-        let (start_ms, node) = (self.now_ms, self.wait(nodes, limit_ms));
-        self.record(Action::Wait { node, limit_ms }, start_ms);
-        self.trace.steps.last_mut().unwrap().waiting = nodes.to_vec();
-        Ok(())
     }
 
     fn trace(&self) -> &Trace {

@@ -76,9 +76,9 @@ fn length(trace: &Trace) -> usize {
 }
 
 fn fillers(trace: &Trace) -> usize {
-    let count = |action| match action {
+    let count = |action: &Action| match *action {
         Action::Fill { count, .. } => count,
         _ => 0,
     };
-    trace.steps.iter().map(|step| count(step.action)).sum()
+    trace.steps.iter().map(|step| count(&step.action)).sum()
 }

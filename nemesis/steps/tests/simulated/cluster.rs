@@ -253,8 +253,8 @@ impl Cluster {
     }
 
     /// Ends all open calls if a message has just reached a separate learner that knows a value. Clients poll the learners.
-    fn read_from_learner(&mut self, action: Action) {
-        let Action::Deliver { message } = action else {
+    fn read_from_learner(&mut self, action: &Action) {
+        let Action::Deliver { message } = *action else {
             return;
         };
         let Some(value) = self.nodes[self.trace.messages[message].to].decision else {
@@ -467,7 +467,7 @@ impl Stepper for Cluster {
         Ok(())
     }
 
-    fn perform(&mut self, action: Action) -> Result<(), Stopped> {
+    fn perform(&mut self, mut action: Action) -> Result<(), Stopped> {
         let receiver = match action {
             Action::Deliver { message } => Some(self.trace.messages[message].to),
             Action::Propose { node, .. } => Some(node),
@@ -475,16 +475,12 @@ impl Stepper for Cluster {
         };
         if self.style.has(Habit::TimersFirst)
             && let Some(node) = receiver
-            && self.trace.steps.last().map(|step| step.action) != Some(Action::Wait { node, limit_ms: 0 })
+            && !matches!(self.trace.steps.last(), Some(Step { action: Action::Wait { node: it, limit_ms: 0, .. }, .. }) if *it == node)
         {
-            self.perform(Action::Wait { node, limit_ms: 0 })?;
+            self.perform(Action::wait(node, 0))?;
         }
         let start_ms = self.now_ms;
-        if let Action::Deliver { message }
-        | Action::Duplicate { message }
-        | Action::Drop { message }
-        | Action::DeliverAndCutPower { message } = action
-        {
+        if let Some(message) = action.message() {
             assert!(self.trace.is_ready(message), "{action:?} is not possible");
         }
         match action {
@@ -498,13 +494,6 @@ impl Stepper for Cluster {
             Action::Read { node } => {
                 let call = self.start_call(node, None);
                 self.run(node, |node| node.on_read(call));
-            }
-            Action::Call { .. }
-            | Action::Fill { .. }
-            | Action::Operate { .. }
-            | Action::Hold { .. }
-            | Action::Complete { .. } => {
-                panic!("a decree has only proposals and reads")
             }
             Action::Deliver { message } => self.deliver(message),
             Action::Duplicate { message } => {
@@ -529,7 +518,25 @@ impl Stepper for Cluster {
                 Some(connection) => self.reset(connection as usize, None),
                 None => self.trace.messages[message].fate = Fate::Lost(self.step()),
             },
-            Action::Wait { node, limit_ms } => self.wait(node, limit_ms),
+            Action::Wait {
+                node,
+                ref among,
+                limit_ms,
+            } if among.is_empty() => self.wait(node, limit_ms),
+            Action::Wait {
+                ref mut node,
+                ref among,
+                limit_ms,
+            } => {
+                let due_ms = |node: usize| {
+                    let timers = self.nodes[node].timers.iter();
+                    timers
+                        .map(|timer| timer.0.saturating_sub(self.now_ms))
+                        .fold(limit_ms, u64::min)
+                };
+                *node = *among.iter().min_by_key(|&&node| due_ms(node)).unwrap();
+                self.wait(*node, due_ms(*node));
+            }
             Action::Crash { node, .. } => self.crash(node),
             Action::DeliverAndCutPower { message } => {
                 let node = self.trace.messages[message].to;
@@ -537,6 +544,7 @@ impl Stepper for Cluster {
                 self.deliver(message);
                 self.crash(node);
             }
+            _ => panic!("a decree has no {action:?}"),
         }
         for node in (0..self.nodes.len())
             .filter(|_| self.style.has(Habit::Punctual))
@@ -546,19 +554,14 @@ impl Stepper for Cluster {
         }
         self.send_queued();
         if self.style.learners > 0 {
-            self.read_from_learner(action);
+            self.read_from_learner(&action);
         }
         self.trace.steps.push(Step {
             action,
             elapsed_ms: self.now_ms - start_ms,
             log: Vec::new(),
-            waiting: Vec::new(),
         });
         Ok(())
-    }
-
-    fn call(&mut self, node: usize, _: &steps::Operation) -> Result<(), Stopped> {
-        self.perform(Action::Call { node })
     }
 
     fn options(&self) -> &Options {
@@ -573,24 +576,6 @@ impl Stepper for Cluster {
 
     fn trace_mut(&mut self) -> &mut Trace {
         &mut self.trace
-    }
-
-    fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Result<(), Stopped> {
-        let due_ms = |node: usize| {
-            self.nodes[node]
-                .timers
-                .iter()
-                .map(|timer| timer.0.saturating_sub(self.now_ms))
-                .fold(limit_ms, u64::min)
-        };
-        let node = *nodes.iter().min_by_key(|&&node| due_ms(node)).unwrap();
-        self.perform(Action::Wait {
-            node,
-            limit_ms: due_ms(node),
-        })?;
-        let step = self.trace.steps.last_mut().unwrap();
-        (step.action, step.waiting) = (Action::Wait { node, limit_ms }, nodes.to_vec());
-        Ok(())
     }
 
     fn trace(&self) -> &Trace {

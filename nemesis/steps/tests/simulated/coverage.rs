@@ -58,7 +58,7 @@ fn play(cluster: &mut Cluster, text: &str) {
     let action = match verb {
         "propose" | "decide" => Some(Action::Propose { node, value }),
         "read" => Some(Action::Read { node }),
-        "timer" => Some(Action::Wait { node, limit_ms: 1000 }),
+        "timer" => Some(Action::wait(node, 1000)),
         "restart" => Some(Action::Crash {
             node,
             kind: Crash::Kill,

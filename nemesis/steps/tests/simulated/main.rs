@@ -24,7 +24,7 @@ mod unrecognised;
 mod wire;
 
 use cluster::Cluster;
-use steps::{Action, Search, Stepper, Trace};
+use steps::{Search, Stepper, Trace};
 use style::{Bug, STYLES, Style};
 
 /// Searches for at most `rounds` rounds. Returns the number of the first round that is a violation, and the nodes.
@@ -41,8 +41,11 @@ fn style(name: &str) -> Style {
 }
 
 fn deliveries(trace: &Trace) -> usize {
-    let is_delivery = |action| matches!(action, Action::Deliver { .. } | Action::DeliverAndCutPower { .. });
-    trace.steps.iter().filter(|step| is_delivery(step.action)).count()
+    trace
+        .steps
+        .iter()
+        .filter(|step| step.action.delivered().is_some())
+        .count()
 }
 
 /// The number of findings in one run of `rounds` rounds.

@@ -95,13 +95,13 @@ fn a_search_can_go_on_without_resets_and_crashes() {
     search.avoid_broken_connections();
     for _ in 0..24 {
         search.run_round(&mut cluster).unwrap();
-        let breaks = |action| {
+        let breaks = |action: &Action| {
             matches!(
                 action,
                 Action::Drop { .. } | Action::Crash { .. } | Action::DeliverAndCutPower { .. }
             )
         };
-        assert!(!cluster.trace().steps.iter().any(|step| breaks(step.action)));
+        assert!(!cluster.trace().steps.iter().any(|step| breaks(&step.action)));
     }
     assert!(search.report().plans_reached.len() > 5);
 }

@@ -3,9 +3,7 @@
 
 use std::collections::VecDeque;
 
-use steps::{
-    Action, Attempt, Call, Fate, Message, Operation, Options, Outcome, Search, Step, Stepper, Stopped, Trace,
-};
+use steps::{Action, Attempt, Call, Fate, Message, Options, Outcome, Search, Step, Stepper, Stopped, Trace};
 
 const NODES: usize = 3;
 const PERIOD_MS: u64 = 3000;
@@ -151,7 +149,7 @@ impl Stepper for Cluster {
         let node = match action {
             Action::Deliver { message } => self.resolve(message, Fate::Delivered(step)),
             Action::Drop { message } => self.resolve(message, Fate::Lost(step)),
-            Action::Wait { node, limit_ms } => {
+            Action::Wait { node, limit_ms, .. } => {
                 self.now_ms =
                     ((self.nodes[node].periods + 1) * PERIOD_MS).clamp(start_ms, start_ms + limit_ms);
                 node
@@ -185,17 +183,8 @@ impl Stepper for Cluster {
             action,
             elapsed_ms: self.now_ms - start_ms,
             log: Vec::new(),
-            waiting: Vec::new(),
         });
         Ok(())
-    }
-
-    fn call(&mut self, _: usize, _: &Operation) -> Result<(), Stopped> {
-        unreachable!("a decree has no keys")
-    }
-
-    fn wait_together(&mut self, _: &[usize], _: u64) -> Result<(), Stopped> {
-        unreachable!("progress is not checked")
     }
 
     fn skip_time(&mut self, _: u64) -> Result<(), Stopped> {

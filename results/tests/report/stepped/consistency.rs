@@ -25,7 +25,14 @@ fn a_message_on_a_closed_connection_does_not_arrive() {
 #[test]
 fn base64_is_decoded_unless_it_hides_a_secret_and_only_keys_are_renamed() {
     let mut trace = Round::decided_twice(Wire::Text);
-    (trace.key, trace.steps[0].action, trace.calls[0].key) = (1_000_000, Action::Call { node: 1 }, 1);
+    (trace.key, trace.steps[0].action, trace.calls[0].key) = (
+        1_000_000,
+        Action::Call {
+            node: 1,
+            operation: Default::default(),
+        },
+        1,
+    );
     trace.messages[0].text = Some(
         r#"{"key":1000001,"id":1000001,"size":1000050,"value":"aHVudGVyMg==","word":"Rejected"}"#.to_owned(),
     );

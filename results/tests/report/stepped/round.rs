@@ -84,10 +84,7 @@ impl Round {
         round.exchange("PREPARE", 0, [1, 1]);
         let message = round.held("ACCEPT", 0, 2);
         round.step(Action::DeliverAndCutPower { message });
-        round.step(Action::Wait {
-            node: 1,
-            limit_ms: 999,
-        });
+        round.step(Action::wait(1, 999));
         round.step(Action::Crash {
             node: 1,
             kind: Crash::Kill,
@@ -122,7 +119,7 @@ impl Round {
                     value: 100 + step as i64,
                 },
                 (1, _) => Action::Read { node },
-                (2, _) => Action::Wait { node, limit_ms: 999 },
+                (2, _) => Action::wait(node, 999),
                 (3, _) => Action::Crash {
                     node,
                     kind: Crash::PowerFailure,
@@ -170,10 +167,9 @@ impl Round {
             0
         };
         self.trace.steps.push(Step {
-            action,
+            action: action.clone(),
             elapsed_ms,
             log: Vec::new(),
-            waiting: Vec::new(),
         });
         match action {
             Action::Propose { node, value } => {

@@ -15,7 +15,7 @@ use history::EventType;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use steps::{Action, Crash, Fate, MemberStep, Outcome, Request};
+use steps::{Crash, Fate, MemberStep, Outcome, Request};
 use tokio::runtime::Handle;
 
 const SUCCESS: Outcome = Outcome::Ok(Value::Null);
@@ -25,8 +25,7 @@ type Response = BoxFuture<'static, Outcome>;
 type MemberList = BTreeMap<String, String>;
 
 impl ClusterStepper<'_> {
-    pub(super) fn operator_step(&mut self, node: usize, request: &Request) -> Stepped {
-        self.begin_step(Action::Operate { node })?;
+    pub(super) fn operate(&mut self, node: usize, request: &Request) -> Stepped {
         let member = request.member.unwrap_or(node);
         let response = match MemberStep::named(&request.name) {
             None => Some(self.send_request(node, &request.name, member)?),
@@ -38,9 +37,7 @@ impl ClusterStepper<'_> {
         };
         let response = response.unwrap_or_else(|| ready(Outcome::Fail).boxed());
         self.operator.start(&mut self.trace, node, request, response);
-        self.resume_after_input(node)?;
-        self.nodes.settle()?;
-        self.record(Action::Operate { node })
+        self.resume_after_input(node)
     }
 
     fn cluster(&self) -> Arc<Cluster> {

@@ -7,17 +7,19 @@ use steps::{Action, Message};
 
 impl ClusterStepper<'_> {
     /// Begins the step of an action. Overdue timers with a visible effect get a step before it.
-    pub(super) fn begin_step(&mut self, action: Action) -> Stepped {
+    pub(super) fn begin_step(&mut self, action: &Action) -> Stepped {
+        // A hold takes no time, and the steps of a fill begin by themselves.
+        if matches!(action, Action::Hold { .. } | Action::Fill { .. }) {
+            return Ok(());
+        }
         self.nodes.begin_step()?;
         if !self.setup.rules.conditions.timers_first {
             return Ok(());
         }
         for node in self.woken_by(action) {
-            let has_just_fired = self
-                .trace
-                .steps
-                .last()
-                .is_some_and(|step| step.action == Action::Wait { node, limit_ms: 0 });
+            let has_just_fired = self.trace.steps.last().is_some_and(
+                |step| matches!(step.action, Action::Wait { node: it, limit_ms: 0, .. } if it == node),
+            );
             if !has_just_fired && self.fire_overdue_timers(node)? {
                 self.nodes.begin_step()?;
             }
@@ -37,16 +39,20 @@ impl ClusterStepper<'_> {
         if !has_output || !self.nodes.is_up(node) {
             return Ok(false);
         }
-        self.record(Action::Wait { node, limit_ms: 0 }).map(|()| true)
+        self.record(Action::wait(node, 0)).map(|()| true)
     }
 
     /// The nodes that get input. The end of a connection is input too.
-    fn woken_by(&self, action: Action) -> Vec<usize> {
+    fn woken_by(&self, action: &Action) -> Vec<usize> {
         let messages = &self.trace.messages;
-        match (action, action.message().map(|index| &messages[index])) {
-            (Action::Drop { .. }, Some(lost)) if lost.connection.is_some() => vec![lost.from],
-            (Action::Drop { .. } | Action::Duplicate { .. } | Action::Wait { .. }, _) => Vec::new(),
-            (Action::Crash { node, .. }, _) => {
+        match *action {
+            Action::Drop { message } => {
+                Vec::from_iter(messages[message].connection.map(|_| messages[message].from))
+            }
+            Action::Duplicate { .. } | Action::Wait { .. } | Action::Hold { .. } | Action::Fill { .. } => {
+                Vec::new()
+            }
+            Action::Crash { node, .. } => {
                 let links = |it: &Message, peer| {
                     it.connection.is_some() && [(node, peer), (peer, node)].contains(&(it.from, it.to))
                 };
@@ -54,8 +60,14 @@ impl ClusterStepper<'_> {
                     .filter(|&peer| messages.iter().any(|it| links(it, peer)))
                     .collect()
             }
-            (_, Some(message)) => vec![message.to],
-            (_, None) => Vec::from_iter(action.node()),
+            Action::Deliver { message } | Action::DeliverAndCutPower { message } => {
+                vec![messages[message].to]
+            }
+            Action::Propose { node, .. }
+            | Action::Read { node }
+            | Action::Call { node, .. }
+            | Action::Operate { node, .. }
+            | Action::Complete { node } => vec![node],
         }
     }
 }

@@ -69,7 +69,10 @@ impl ClusterStepper<'_> {
     /// Adds a step to the trace, with everything that has happened in it.
     pub(super) fn record(&mut self, action: Action) -> Stepped {
         let (step, mut events) = (self.trace.steps.len(), self.take_events()?);
-        if self.calls.read_again(&self.trace, action, events.sent.is_empty()) {
+        if self
+            .calls
+            .read_again(&self.trace, &action, events.sent.is_empty())
+        {
             self.nodes.settle()?;
             self.events = events;
             events = self.take_events()?;
@@ -110,12 +113,11 @@ impl ClusterStepper<'_> {
         }
         self.calls.collect(&mut self.trace);
         self.operator.collect(&mut self.trace);
-        self.record_saves(action);
+        self.record_saves(&action);
         self.trace.steps.push(Step {
             action,
             elapsed_ms: self.nodes.take_elapsed().as_millis() as u64,
             log: self.nodes.take_log(),
-            waiting: Vec::new(),
         });
         tracing::trace!("{}", self.describe_last_step());
         self.exceptions

@@ -10,7 +10,7 @@ use steps::{
 };
 
 impl ClusterStepper<'_> {
-    pub(super) fn begin_hold(&mut self, node: usize, place: &SavePlace) -> Stepped {
+    pub(super) fn hold(&mut self, node: usize, place: SavePlace) -> Stepped {
         if self.trace.open_hold(node).is_some() {
             self.step(Action::Complete { node })?;
         }
@@ -30,7 +30,7 @@ impl ClusterStepper<'_> {
             ended: None,
             prevents_restart: false,
         });
-        self.record(Action::Hold { node })
+        self.record(Action::Hold { node, place })
     }
 
     pub(super) fn complete_save(&mut self, node: usize) {
@@ -72,14 +72,10 @@ impl ClusterStepper<'_> {
     }
 
     /// Adds the saves of a step that is about to be recorded.
-    pub(super) fn record_saves(&mut self, action: Action) {
+    pub(super) fn record_saves(&mut self, action: &Action) {
         let step = self.trace.steps.len();
         for (node, watcher) in self.nodes.watchers.iter().enumerate() {
-            let is_restart = match action {
-                Action::Crash { node: crashed, .. } => crashed == node,
-                Action::DeliverAndCutPower { message } => self.trace.messages[message].to == node,
-                _ => false,
-            };
+            let is_restart = action.crash().is_some() && self.trace.actor_of(action) == Some(node);
             let request = self.trace.operator_call(step);
             let joins = request.is_some_and(|it| it.node == node && it.is(MemberStep::Join));
             let files = watcher.end_step(is_restart || joins);

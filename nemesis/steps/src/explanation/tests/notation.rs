@@ -71,7 +71,7 @@ impl Trace {
             self.calls.push(parsed(call));
         }
         let action = match (function, value) {
-            ("wait", _) => Action::Wait { node, limit_ms: 5000 },
+            ("wait", _) => Action::wait(node, 5000),
             ("restart", _) => Action::Crash {
                 node,
                 kind: Crash::Kill,
@@ -81,9 +81,15 @@ impl Trace {
                 let call =
                     json!({"node": node, "request": request, "started": started, "outcome": "pending"});
                 self.operator_calls.push(parsed(call));
-                Action::Operate { node }
+                Action::Operate {
+                    node,
+                    request: Default::default(),
+                }
             }
-            _ if is_log => Action::Call { node },
+            _ if is_log => Action::Call {
+                node,
+                operation: Default::default(),
+            },
             (_, Some(value)) => Action::Propose { node, value },
             (_, None) => Action::Read { node },
         };

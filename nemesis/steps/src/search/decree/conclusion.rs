@@ -31,10 +31,7 @@ pub(crate) fn conclude(stepper: &mut impl Stepper, options: &Options) -> Result<
             Action::Deliver { message }
         } else if !waiting.is_empty() && (waits < WAITS_MAX || awaits_lease) {
             waits += 1;
-            Action::Wait {
-                node: waiting[waits % waiting.len()],
-                limit_ms: WAIT_MS,
-            }
+            Action::wait(waiting[waits % waiting.len()], WAIT_MS)
         } else if trace.results() < 2 && calls < CALLS_MAX {
             calls += 1;
             let largest = trace.calls.iter().filter_map(Call::value).max();

@@ -107,12 +107,6 @@ impl<'a> Round<'a> {
         self.follow_up()
     }
 
-    /// Fires the timers of several nodes in the order of their deadlines, until one of these nodes sends something.
-    pub(crate) fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Played {
-        self.step(|stepper| stepper.wait_together(nodes, limit_ms))?;
-        self.follow_up()
-    }
-
     fn follow_up(&mut self) -> Played {
         self.last_step = self.trace().steps.len() - 1;
         self.finish_reaction()?;
@@ -199,7 +193,7 @@ impl<'a> Round<'a> {
 
     /// Fires a node's timers. Returns the time that passed.
     pub(crate) fn wait(&mut self, node: usize, limit_ms: u64) -> Played<u64> {
-        self.perform(Action::Wait { node, limit_ms })?;
+        self.perform(Action::wait(node, limit_ms))?;
         Ok(self.trace().steps[self.last_step].elapsed_ms)
     }
 
@@ -241,7 +235,7 @@ impl<'a> Round<'a> {
         let informs_learner = |step: usize| {
             let message = trace.delivered(step).map(|index| &trace.messages[index]);
             message.is_some_and(|it| learners.contains(&it.to))
-                && trace.origin(trace.steps[step].action) == call.node
+                && trace.origin(&trace.steps[step].action) == call.node
         };
         let may_be_overtaken =
             !learners.is_empty() && !self.options.readers.contains(&call.node) && call.is_ok();

@@ -68,7 +68,8 @@ impl Round<'_> {
             callers.sort_by_key(|&it| ((it == node) != calls, self.knows_result(it), Some(it) == previous));
             previous = Some(callers[0]);
             if let Some(trial) = &trial {
-                self.step(|stepper| stepper.hold(node, &trial.place))?;
+                let place = trial.place.clone();
+                self.step(|stepper| stepper.perform(Action::Hold { node, place }))?;
             }
             self.play_turn(callers[0], if calls { pivot } else { node })?;
             match (trial, delayed.take()) {

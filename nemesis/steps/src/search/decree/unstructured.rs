@@ -130,7 +130,7 @@ impl Round<'_> {
     fn next_message(&self, caller: usize, group: &[usize]) -> Option<usize> {
         let is_inside = |message: &Message| group.contains(&message.from) && group.contains(&message.to);
         let trace = self.trace();
-        let origin = |message| trace.origin(Action::Deliver { message });
+        let origin = |message| trace.origin(&Action::Deliver { message });
         let has_called = |node| trace.calls.iter().any(|call| call.node == node);
         self.find_held(|index, message, _| is_inside(message) && origin(index) == caller)
             .or_else(|| self.find_held(|index, message, _| is_inside(message) && !has_called(origin(index))))

@@ -2,7 +2,7 @@
 //! last reigns ends with a read at its leader.
 
 use super::{Played, Variant};
-use crate::trace::{Fate, Operation};
+use crate::trace::{Action, Fate, Operation};
 
 /// The waits that a call gets. A leader may send entries, and then their commit index, only with its heartbeats.
 const WAITS_PER_CALL: usize = 3;
@@ -92,7 +92,10 @@ impl Variant<'_> {
             if self.is_over() || self.now().steps.len() >= end || !servers.contains(&node) {
                 continue;
             }
-            self.act(|stepper| stepper.call(node, operation))?;
+            self.perform(Action::Call {
+                node,
+                operation: operation.clone(),
+            })?;
             self.complete(call, group, end)?;
             if self.now().calls[call].is_ok() {
                 break;

@@ -20,7 +20,7 @@ impl Variant<'_> {
         if let Some(message) = self.twins.find(original, recorded, self.now(), end) {
             self.deliver_earlier(message)?;
             let first = self.now().steps.len();
-            match original.steps[step].action {
+            match &original.steps[step].action {
                 _ if !self.now().is_ready(message) => {}
                 action if self.edits[step] != Edit::Soften => self.perform(action.renumbered(|_| message))?,
                 _ => self.perform(Action::Deliver { message })?,

@@ -127,21 +127,21 @@ fn event_row(story: &Story<'_>, diagram: &Diagram, step: usize, top: f64) -> Row
             let spans = [verb, story.label(message, 40), receiver].concat();
             (story.trace.messages[message].from, Kind::Wait, spans)
         }
-        Action::Propose { node, .. } | Action::Read { node } | Action::Call { node } => {
+        Action::Propose { node, .. } | Action::Read { node } | Action::Call { node, .. } => {
             (node, Kind::Request, story.request(step))
         }
         Action::Fill { node, .. } => {
             let note = Span::plain(format!("; {}", story.fill_note(step)));
             (node, Kind::Request, [story.request(step), vec![note]].concat())
         }
-        Action::Operate { node } => (
+        Action::Operate { node, .. } => (
             node,
             Kind::Request,
             vec![Span::plain(story.operator_event(step).unwrap_or_default())],
         ),
         Action::Wait { node, .. } => (node, Kind::Wait, vec![Span::plain(story.wait(step))]),
         Action::Crash { node, kind } => (node, Kind::Crash, crash_text(kind, &story.crash_moment(step))),
-        Action::Hold { node } | Action::Complete { node } => {
+        Action::Hold { node, .. } | Action::Complete { node } => {
             (node, Kind::Wait, vec![Span::plain(story.save_event(step))])
         }
     };
@@ -160,7 +160,7 @@ fn crash_text(kind: Crash, moment: &str) -> Vec<Span> {
 
 /// Adds the messages that have no arrow, a power failure after the event, and the responses to clients.
 fn add_effects(story: &Story<'_>, diagram: &Diagram, step: usize, row: &mut Row) {
-    let action = story.trace.steps[step].action;
+    let action = &story.trace.steps[step].action;
     let mut lines = 0;
     for broadcast in story.broadcasts(step) {
         row.dots.push(diagram.x(broadcast.from));

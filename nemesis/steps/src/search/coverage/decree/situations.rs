@@ -116,11 +116,14 @@ fn of_call(trace: &Trace, call: &Call, earlier: &[Call]) -> Candidates {
             .iter()
             .any(|it| is_read(it) && it.node == call.node && it.started < decision);
         let is_old_response = |it: &Message| {
-            let start = trace.lineage(it.sent).last().map(|step| trace.steps[step].action);
+            let start = trace
+                .lineage(it.sent)
+                .last()
+                .map(|step| &trace.steps[step].action);
             it.to == call.node
                 && it.sent < decision
                 && matches!(it.fate, Fate::Delivered(step) if call.started < step && Some(step) <= call.ended)
-                && start == Some(Action::Read { node: call.node })
+                && start == Some(&Action::Read { node: call.node })
         };
         // A read that never returns shows nothing.
         let is_repeated = call.is_ok() && has_read && decision < call.started;
@@ -157,18 +160,8 @@ fn of_call(trace: &Trace, call: &Call, earlier: &[Call]) -> Candidates {
 fn of_acceptor(trace: &Trace, entry: &Entry, earlier: &[&Entry]) -> Candidates {
     let state = &entry.before;
     let is_restart = |it: &Entry| it.input == Input::Restart;
-    let is_power_cut = |it: &Entry| {
-        let action = trace.steps[it.step].action;
-        is_restart(it)
-            && matches!(
-                action,
-                Action::DeliverAndCutPower { .. }
-                    | Action::Crash {
-                        kind: Crash::PowerFailure,
-                        ..
-                    }
-            )
-    };
+    let is_power_cut =
+        |it: &Entry| is_restart(it) && trace.steps[it.step].action.crash() == Some(Crash::PowerFailure);
     let since_vote = || earlier.iter().copied().filter(|it| it.before.vote == state.vote);
     let since_promise = || {
         earlier

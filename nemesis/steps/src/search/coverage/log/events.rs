@@ -210,7 +210,7 @@ fn is_overtaken(record: Record<'_>, node: usize, started: usize, success: Option
 fn deaf_nodes(trace: &Trace, first: usize, last: usize) -> impl Iterator<Item = usize> {
     (0..trace.nodes.len()).filter(move |&node| {
         (first..=last)
-            .all(|step| trace.actor(step) != Some(node) && !trace.steps[step].waiting.contains(&node))
+            .all(|step| trace.actor(step) != Some(node) && !trace.steps[step].action.among().contains(&node))
     })
 }
 

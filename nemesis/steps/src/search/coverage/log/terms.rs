@@ -73,12 +73,9 @@ pub(super) fn add(timeline: &mut Timeline, record: Record<'_>) {
                 state.campaign = Some(step);
                 state.has_campaigned = true;
             }
-            Action::Fill { node, .. } => {
+            Action::Fill { node, ref among, .. } => {
                 let term = nodes[node].term;
-                trace.steps[step]
-                    .waiting
-                    .iter()
-                    .for_each(|&peer| nodes[peer].learn(term));
+                among.iter().for_each(|&peer| nodes[peer].learn(term));
             }
             _ => {}
         }

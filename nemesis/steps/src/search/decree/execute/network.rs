@@ -131,11 +131,8 @@ impl Round<'_> {
 
     /// Whether a node has crashed in or after a step. Its earlier connections are then in nobody's way.
     pub(crate) fn has_crashed_since(&self, node: usize, step: usize) -> bool {
-        self.trace().steps[step..].iter().any(|step| match step.action {
-            Action::Crash { node: crashed, .. } => crashed == node,
-            Action::DeliverAndCutPower { message } => self.trace().messages[message].to == node,
-            _ => false,
-        })
+        let trace = self.trace();
+        (step..trace.steps.len()).any(|step| trace.is_restart(step) && trace.actor(step) == Some(node))
     }
 
     /// Lets all nodes replace the connections that a crash has broken.

@@ -244,7 +244,7 @@ impl Round<'_> {
             Role::Auxiliary(owner) | Role::Query(owner) => Some(owner),
             Role::Relay | Role::Background => None,
         };
-        owner == Some(node) || self.trace().origin(Action::Deliver { message }) == node
+        owner == Some(node) || self.trace().origin(&Action::Deliver { message }) == node
     }
 
     /// A request to an acceptor outside `nodes`, for whose connection the reader may be waiting.

@@ -44,7 +44,7 @@ impl Round<'_> {
                 break;
             }
             self.traffic.continue_reaction();
-            self.step(|stepper| stepper.perform(Action::Wait { node, limit_ms }))?;
+            self.step(|stepper| stepper.perform(Action::wait(node, limit_ms)))?;
             silent_ms = if has_sent(self, known) {
                 0
             } else {

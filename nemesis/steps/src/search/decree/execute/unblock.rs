@@ -172,7 +172,7 @@ impl Round<'_> {
         while let Some(relay) = self.find_held(|message, sent, role| {
             role == Role::Relay
                 && learners.contains(&sent.to)
-                && self.trace().origin(Action::Deliver { message }) == proposer
+                && self.trace().origin(&Action::Deliver { message }) == proposer
         }) {
             self.deliver(relay)?;
         }

@@ -112,7 +112,7 @@ impl Round<'_> {
                 .filter(|&node| node != proposer && !self.is_rival(node))
                 .chain([proposer]),
         );
-        self.wait_together(&nodes, SLEEP_MS_MAX)?;
+        self.perform(Action::wait_among(&nodes, SLEEP_MS_MAX))?;
         let (trace, step) = (self.trace(), self.last_step);
         let actor = trace.actor(step);
         let has_sent = trace

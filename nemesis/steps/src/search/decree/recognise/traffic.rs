@@ -113,14 +113,14 @@ impl Traffic {
 
     /// Assigns roles to the messages of the next step. With `responds_late`, a timer can send a response.
     pub(crate) fn observe(&mut self, trace: &Trace, step: usize, responds_late: bool, profile: &mut Profile) {
-        let action = trace.steps[step].action;
+        let action = &trace.steps[step].action;
         let end = trace.messages.partition_point(|message| message.sent <= step);
         let new = &trace.messages[self.roles.len()..end];
         let mut is_request = false;
         if !std::mem::take(&mut self.continues_reaction) {
             self.last_input = None;
         }
-        match action {
+        match *action {
             Action::Propose { node, .. } | Action::Read { node } if !self.is_unasked => {
                 self.is_starting[node] = true;
                 if new.iter().any(|m| m.from == node) {
@@ -225,12 +225,12 @@ impl Traffic {
         trace: &Trace,
         message: &Message,
         content: &Content,
-        (action, cause): (Action, Option<Role>),
+        (action, cause): (&Action, Option<Role>),
         profile: &mut Profile,
     ) -> Role {
         let sender = message.from;
         let is_proposal =
-            !self.is_unasked && matches!(action, Action::Propose { node, .. } if node == sender);
+            !self.is_unasked && matches!(*action, Action::Propose { node, .. } if node == sender);
         let is_answered = matches!(cause, Some(Role::Response(_)))
             || matches!(cause, Some(Role::Auxiliary(owner) | Role::Query(owner)) if owner == sender);
         let is_expected = is_proposal || is_answered;

@@ -131,7 +131,8 @@ impl Round<'_> {
         let moves = script.moves(&assignment);
         self.later_proposer = Some(assignment.b);
         self.attempt_all(&moves.before)?;
-        self.step(|stepper| stepper.hold(pivot, &trial.place))?;
+        let (node, place) = (pivot, trial.place.clone());
+        self.step(|stepper| stepper.perform(crate::Action::Hold { node, place }))?;
         for next in &moves.until_held {
             if self.trace().held_call(pivot).is_none() {
                 self.attempt(next)?;

@@ -40,10 +40,7 @@ impl Player<'_> {
         self.waited_ms = 0;
         for _ in 0..INTERRUPTIONS_MAX {
             self.pass_background(group)?;
-            self.step(Action::Wait {
-                node,
-                limit_ms: limit_ms - self.waited_ms,
-            })?;
+            self.step(Action::wait(node, limit_ms - self.waited_ms))?;
             let step = self.now() - 1;
             self.waited_ms += self.trace().steps[step].elapsed_ms;
             let is_interrupted = self.trace().sent_in(step).count() > self.sent_in(step).count();

@@ -119,7 +119,7 @@ impl<'a> Player<'a> {
             }
             Move::Operate(node, request) => {
                 self.check()?;
-                self.stepper.operate(node, &request)?;
+                self.stepper.perform(Action::Operate { node, request })?;
                 self.flag_background();
                 self.let_poll(node)?;
             }
@@ -136,7 +136,7 @@ impl<'a> Player<'a> {
             }
             Move::Hold(node, place) => {
                 self.check()?;
-                self.stepper.hold(node, &place)?;
+                self.stepper.perform(Action::Hold { node, place })?;
                 self.flag_background();
             }
             Move::Complete(node) if self.trace().open_hold(node).is_none() => {}
@@ -200,7 +200,7 @@ impl<'a> Player<'a> {
 
     pub(crate) fn step(&mut self, action: Action) -> Played {
         self.check()?;
-        self.stepper.perform(action)?;
+        self.stepper.perform(action.clone())?;
         self.flag_background();
         self.check()?;
         match action {
@@ -214,10 +214,8 @@ impl<'a> Player<'a> {
     }
 
     pub(crate) fn call(&mut self, node: usize, operation: &Operation) -> Played {
-        self.check()?;
-        self.stepper.call(node, operation)?;
-        self.flag_background();
-        self.check()?;
+        let operation = operation.clone();
+        self.step(Action::Call { node, operation })?;
         self.let_accept_call(node)
     }
 
@@ -244,10 +242,7 @@ impl<'a> Player<'a> {
 
     /// Returns the node whose timers fired last.
     pub(super) fn wait_together(&mut self, nodes: &[usize], limit_ms: u64) -> Played<usize> {
-        self.check()?;
-        self.stepper.wait_together(nodes, limit_ms)?;
-        self.flag_background();
-        self.check()?;
+        self.step(Action::wait_among(nodes, limit_ms))?;
         Ok(self.trace().actor(self.now() - 1).expect("a wait names its node"))
     }
 
