@@ -49,8 +49,6 @@ pub struct Story<'a> {
     /// The late messages and duplicates of a violation, whether or not they were tested.
     anomalies: Vec<Anomaly>,
     reigns: Vec<Reign>,
-    /// The steps that may decide an election, even if no call shows that their node leads.
-    victories: Vec<usize>,
     /// How many log lines have each [`wording`].
     log_wordings: HashMap<String, usize>,
     log_prefix: log_prefix::LogPrefix,
@@ -104,7 +102,6 @@ impl<'a> Story<'a> {
         }
         Some(Story {
             reigns: steps::reigns(trace),
-            victories: steps::victories(trace),
             log_prefix: log::common_prefix(trace),
             log_wordings,
             trace,

@@ -6,6 +6,7 @@ use super::session::PAUSE;
 use crate::client::DecreeResults;
 use crate::doctor::{Device, Target};
 use crate::process;
+use crate::run::setup::fallback::{Start, repeat_if_failed};
 use anyhow::{Context, Result};
 use cluster::network::Addressing;
 use cluster::{Cluster, ClusterSpec, PrimaryAnswer, Site, StartError, Started, UnexpectedExit};
@@ -56,7 +57,7 @@ pub async fn choose_addressing(
     dir: &std::path::Path,
     site: &Site,
 ) -> Result<()> {
-    let start_error = async |addressing: Addressing| {
+    let attempt = async |addressing: Addressing| {
         target.addressing.set(addressing);
         let testbed = Testbed::new(
             &target.system,
@@ -67,24 +68,22 @@ pub async fn choose_addressing(
         )?;
         let started = testbed.cluster.start_all().await;
         testbed.cluster.stop_all().await;
-        let is_explained =
-            testbed.cluster.check_guards().is_err() || testbed.cluster.has_missed_hidden_file();
-        // The checks will name a known cause.
-        anyhow::Ok(started.err().filter(|_| !is_explained))
+        anyhow::Ok((testbed, started.map(drop).map_err(anyhow::Error::from)))
     };
     if target.addressing.get() == Addressing::Real || target.needs_translation {
         return Ok(());
     }
-    let Some(error) = start_error(Addressing::Translated).await? else {
-        return Ok(());
+    let untraced = async |failed: Testbed| {
+        drop(failed);
+        Ok(attempt(Addressing::Real).await.ok())
     };
-    if matches!(start_error(Addressing::Real).await, Ok(None)) {
-        report.warn(
+    // The checks will name the cause of any other failure.
+    match repeat_if_failed(attempt(Addressing::Translated).await?, |it| &it.cluster, untraced).await? {
+        Start::Traced(_) => target.addressing.set(Addressing::Translated),
+        Start::Untraced(_, error) | Start::Refused(error, _) => report.warn(
             "the nodes start only without the tracer, so a test has no stepped rounds and no private /tmp",
             &Evidence::default().text("error", &error.to_string()),
-        );
-    } else {
-        target.addressing.set(Addressing::Translated);
+        ),
     }
     Ok(())
 }
@@ -181,8 +180,8 @@ impl Testbed {
         );
         let socket = self.cluster.private_socket().filter(|_| runs_programs)?;
         Some(format!(
-            "{} is in a node's own /tmp, where a client program cannot reach it; if the clients use that socket, pass \
-             --network proxy, or let them use a port",
+            "{} is in a node's own /tmp, where a client program cannot reach it; if the clients use that socket, let them \
+             use a port, or pass --network proxy, which has no disk or clock faults",
             results::text::visible(&socket.to_string_lossy(), 160)
         ))
     }

@@ -1,6 +1,7 @@
 //! What a run prepares before its first operation: the site, the nodes and the clients.
 
 pub mod clients;
+pub mod fallback;
 pub mod nodes;
 pub mod old_state;
 pub mod open_files;

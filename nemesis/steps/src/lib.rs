@@ -35,7 +35,7 @@ pub use fill::fill;
 pub use group::{Circumstance, Example, FindingGroup, Signature, StepKind, Variety};
 pub use handshake::is_bare_handshake;
 pub use recovery::Recovery;
-pub use reigns::{Reign, reigns};
+pub use reigns::{Certainty, Reign, reigns};
 pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay, replay_with_longer_waits};
 pub use saves::{Save, Saver, Saves, SeenCall};
 pub use script::{Demand, Script, ScriptError};
@@ -45,7 +45,7 @@ pub use search::{
 pub use search::{Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude};
 pub use shrink::{
     Clusters, FewerSteps, TrialResult, anomalies, repeat, repeat_quickly, shrink, shrink_and_report,
-    test_anomalies, victories,
+    test_anomalies,
 };
 pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{

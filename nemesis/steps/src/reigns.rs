@@ -1,4 +1,4 @@
-//! Infers the leaders of a round from its trace, for the search, for coverage and for reports.
+//! Infers the leaders of a round from its trace, for the search, coverage, shrinking and reports.
 //!
 //! The recogniser knows no protocol, and no plan. It first collects *evidence* that a node leads:
 //!
@@ -10,12 +10,15 @@
 //!
 //! It then looks back for the election. A deposed leader gives evidence too, so a node gets another reign only if its
 //! peers have answered it after its successor's victory. `victory` finds the exact step, if winning causes a broadcast.
+//! `campaigns` adds the exchanges that only look like an election.
 
+mod campaigns;
 mod victory;
 
 use std::collections::BTreeSet;
 
 use crate::trace::{Action, Call, Fate, Message, Outcome, Trace};
+pub(crate) use campaigns::{Campaign, campaigns};
 
 /// The beginning of a reign.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,11 +31,27 @@ pub struct Reign {
     pub voters: Vec<usize>,
     /// Index of the step in which the election began.
     pub(crate) campaign: usize,
-    /// Otherwise both steps may be too late, because the victory was silent.
-    pub(crate) is_exact: bool,
+    /// How much the trace shows.
+    pub certainty: Certainty,
+}
+
+/// How well a trace shows a reign.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Certainty {
+    /// The node leads, and the step of its victory is known.
+    Exact,
+    /// The node leads, but no message shows its victory. Both steps may be too late.
+    Silent,
+    /// The node seems to win an election or a pre-vote, but nothing shows that it leads.
+    Guess,
 }
 
 impl Reign {
+    /// Whether the node leads, and won in `step`.
+    pub fn is_exact(&self) -> bool {
+        self.certainty == Certainty::Exact
+    }
+
     fn exact(trace: &Trace, leader: usize, step: usize) -> Reign {
         let chain = std::iter::successors(Some(trace.input_step(step)), |&step| {
             let sent = trace.first_sent(trace.delivered(step)?);
@@ -40,7 +59,7 @@ impl Reign {
         });
         let own = chain.filter(|&step| trace.actor(step) == Some(leader));
         Reign {
-            is_exact: true,
+            certainty: Certainty::Exact,
             ..Reign::silent(leader, own.last().unwrap_or(step), step)
         }
     }
@@ -51,20 +70,29 @@ impl Reign {
             leader,
             voters: Vec::new(),
             campaign,
-            is_exact: false,
+            certainty: Certainty::Silent,
         }
     }
 }
 
-/// The reigns of a round with keys whose first step is known, in order.
+/// The exact and the guessed reigns of a round with keys, in order.
 pub fn reigns(trace: &Trace) -> Vec<Reign> {
-    let mut reigns = all_reigns(trace, &[]);
-    reigns.retain(|reign| reign.is_exact);
+    let mut reigns = known_reigns(trace, &[]);
+    reigns.retain(Reign::is_exact);
+    for it in campaigns(trace) {
+        if reigns.iter().all(|reign| reign.step != it.victory()) {
+            reigns.push(Reign {
+                certainty: Certainty::Guess,
+                ..Reign::silent(it.node, it.steps[0], it.victory())
+            });
+        }
+    }
+    reigns.sort_by_key(|reign| reign.step);
     reigns
 }
 
-/// Also has the reigns after silent victories. `background` flags the messages that are no part of the protocol.
-pub(crate) fn all_reigns(trace: &Trace, background: &[bool]) -> Vec<Reign> {
+/// The exact and the silent reigns. `background` flags the messages that are no part of the protocol.
+pub(crate) fn known_reigns(trace: &Trace, background: &[bool]) -> Vec<Reign> {
     if !trace.has_keys() {
         return Vec::new();
     }
@@ -81,7 +109,7 @@ pub(crate) fn all_reigns(trace: &Trace, background: &[bool]) -> Vec<Reign> {
         evidence.extend(traffic.evidence(&calls[0]).filter(|it| it.0 < first_line));
     }
     let proven = traffic.reigns(&mut evidence);
-    let exact = proven.iter().filter(|reign| reign.is_exact);
+    let exact = proven.iter().filter(|reign| reign.is_exact());
     let signatures = BTreeSet::from_iter(exact.filter_map(|reign| victory::signature(trace, reign.step)));
     let is_alike = |&step: &usize| victory::signature(trace, step).is_some_and(|it| signatures.contains(&it));
     let alike = (0..first_line).filter(is_alike);
@@ -291,7 +319,11 @@ mod tests {
     /// The step and the voters of each reign.
     fn marks(turns: &[(usize, &str, &[usize])]) -> Vec<(usize, Vec<usize>)> {
         let reigns = reigns(&trace(turns));
-        reigns.into_iter().map(|it| (it.step, it.voters)).collect()
+        reigns
+            .into_iter()
+            .filter(Reign::is_exact)
+            .map(|it| (it.step, it.voters))
+            .collect()
     }
 
     #[test]
@@ -321,9 +353,18 @@ mod tests {
     }
 
     #[test]
+    fn a_pre_vote_without_a_visible_victory_is_only_a_guess() {
+        let turns = [(0, "PreVote term=1 last=0", ALL), (1, "", &[]), (2, ASK, ALL)];
+        let [reign] = &reigns(&trace(&turns))[..] else {
+            panic!()
+        };
+        assert_eq!((reign.step, reign.certainty), (4, Certainty::Guess));
+    }
+
+    #[test]
     fn a_line_marks_a_victory_that_no_message_shows() {
         let mut trace = trace(&[(0, ASK, ALL), (1, "", &[]), (2, "", &[])]);
-        let silent = all_reigns(&trace, &[]);
+        let silent = known_reigns(&trace, &[]);
         assert_eq!((silent, reigns(&trace)), (vec![Reign::silent(0, 0, 4)], vec![]));
         let line = json!({"node": 0, "text": "leader in term 1", "claims_lead": true});
         trace.steps[4].log.push(serde_json::from_value(line).unwrap());

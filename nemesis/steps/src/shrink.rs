@@ -6,7 +6,6 @@
 //! tests which late messages and duplicates the result needs.
 
 mod anomalies;
-mod campaigns;
 mod causes;
 mod cuts;
 mod odds;
@@ -14,7 +13,6 @@ mod themes;
 mod variant;
 
 pub use anomalies::{anomalies, test_anomalies};
-pub use campaigns::victories;
 
 use serde::{Deserialize, Serialize};
 

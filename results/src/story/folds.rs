@@ -58,7 +58,7 @@ impl Story<'_> {
     }
 
     fn is_election(&self, step: usize) -> bool {
-        self.reign(step).is_some() || self.victories.contains(&step)
+        self.reigns.iter().any(|reign| reign.step == step)
     }
 
     fn interests(&self, cited: &BTreeSet<usize>) -> Vec<Interest> {

@@ -37,9 +37,11 @@ struct Event {
 }
 
 impl Story<'_> {
-    /// The reign that begins in a step.
+    /// The reign that certainly begins in a step.
     pub fn reign(&self, step: usize) -> Option<&Reign> {
-        self.reigns.iter().find(|reign| reign.step == step)
+        self.reigns
+            .iter()
+            .find(|reign| reign.step == step && reign.is_exact())
     }
 
     /// The sentences about the step that broke the protocol, if the run has found that step.

@@ -52,6 +52,7 @@ impl Story<'_> {
     /// Each election with its step, such as `n2 becomes the leader, with n3`. Only a known consent counts as support.
     pub(super) fn election_events(&self) -> Vec<(usize, String)> {
         let elections = &self.trace.elections;
+        let reigns = || self.reigns.iter().filter(|reign| reign.is_exact());
         let election_of = |reign: &Reign| {
             let own = elections.iter().filter(|it| it.leader == reign.leader);
             own.min_by_key(|it| it.step.abs_diff(reign.step))
@@ -60,7 +61,7 @@ impl Story<'_> {
             [] => String::new(),
             _ => format!(", with {}", self.names(election.voters.iter().copied())),
         };
-        let mut events = Vec::from_iter(self.reigns.iter().map(|reign| {
+        let mut events = Vec::from_iter(reigns().map(|reign| {
             let responders = self.names(reign.voters.iter().copied());
             let support = match (election_of(reign), reign.voters.len()) {
                 (Some(election), _) => support(election),
@@ -74,7 +75,7 @@ impl Story<'_> {
             )
         }));
         // No message shows a silent victory, but the leader's first request follows it.
-        let marked = Vec::from_iter(self.reigns.iter().filter_map(election_of));
+        let marked = Vec::from_iter(reigns().filter_map(election_of));
         let silent = elections.iter().filter(|it| !marked.contains(it));
         events.extend(silent.map(|it| {
             (

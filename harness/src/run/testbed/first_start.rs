@@ -5,6 +5,7 @@ use crate::plan::Plan;
 use crate::process::{error_text, redaction};
 use crate::run::RunContext;
 use crate::run::files::RunFiles;
+use crate::run::setup::fallback::{Start, repeat_if_failed};
 use crate::ui::log;
 use anyhow::{Result, bail};
 use evidence::Fallback;
@@ -17,7 +18,7 @@ const ERROR_CHARS_MAX: usize = 400;
 
 impl Testbed {
     /// Creates the network and the clients, starts the nodes and waits until all are ready. Also returns a changed plan, if
-    /// the nodes start only without translated addresses. A start whose error has a known remedy is not repeated.
+    /// the nodes start only without translated addresses.
     pub async fn set_up(
         plan: &Plan,
         files: &RunFiles,
@@ -25,34 +26,30 @@ impl Testbed {
     ) -> Result<(Testbed, Option<Plan>)> {
         let mut testbed = Testbed::create(plan, files, context)?;
         let started = testbed.start(plan).await;
-        testbed.check_guards()?;
-        let Err(mut error) = started else {
-            return Ok((testbed, None));
+        let mut fallback = None;
+        let untraced = async |failed: Testbed| {
+            fallback = plan
+                .with_real_addresses()
+                .filter(|_| !context.interrupt.is_requested());
+            let Some(plan) = &fallback else { return Ok(None) };
+            failed.discard(&files.directory).await?;
+            let Ok(mut testbed) = Testbed::create(plan, files, context) else {
+                return Ok(None);
+            };
+            let started = testbed.start(plan).await;
+            Ok(Some((testbed, started)))
         };
-        match testbed.cluster.limit() {
-            Some(limit) => error = error.context(format!("{limit}, which works only with namespaces")),
-            None if testbed.cluster.has_missed_hidden_file() => return Err(error),
-            None => {}
-        }
-        let Some(fallback) = plan
-            .with_real_addresses()
-            .filter(|_| !context.interrupt.is_requested())
-        else {
-            return Err(error);
-        };
-        testbed.discard(&files.directory).await?;
-        let Ok(mut testbed) = Testbed::create(&fallback, files, context) else {
-            return Err(error);
-        };
-        let started = testbed.start(&fallback).await;
-        if let Err(guard) = testbed.check_guards() {
-            bail!(
-                "{}\nA second start, without the tracer, failed too: {guard}",
-                error_text(&error)
-            );
-        }
-        let first_error = summary(&error);
-        started.map_err(|_| error)?;
+        let (testbed, first_error) =
+            match repeat_if_failed((testbed, started), |it| &it.cluster, untraced).await? {
+                Start::Traced(testbed) => return Ok((testbed?, None)),
+                Start::Untraced(testbed, error) => (testbed, summary(&error)),
+                Start::Refused(error, guard) => {
+                    bail!(
+                        "{}\nA second start, without the tracer, failed too: {guard}",
+                        error_text(&error)
+                    )
+                }
+            };
         let cause = format!(
             "the nodes started only without the tracer, so they share the machine's /tmp and host name. The first start \
              failed: {first_error}"
@@ -66,7 +63,7 @@ impl Testbed {
         testbed
             .recorder
             .note_extension(Fallback::NOTE, &Fallback::new(lacks, Some(cause)));
-        Ok((testbed, Some(fallback)))
+        Ok((testbed, fallback))
     }
 
     /// Removes all that a failed start has left, except for the logs.

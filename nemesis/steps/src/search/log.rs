@@ -36,7 +36,7 @@ use super::majorities::Majorities;
 use super::merge::{Merge, merge_fields};
 use super::saves::Places;
 use super::{End, LogReport, Played, SearchReport};
-use crate::reigns::all_reigns;
+use crate::reigns::known_reigns;
 use crate::stepper::{Options, Stepper, Stopped};
 use crate::trace::Trace;
 use agenda::{Agenda, Theme};
@@ -99,7 +99,7 @@ impl LogSearch {
             if let Some((steps, winner)) = &round.elected {
                 let mut won = reigns
                     .iter()
-                    .filter(|it| it.step >= steps.start && (it.step < steps.end || !it.is_exact));
+                    .filter(|it| it.step >= steps.start && (it.step < steps.end || !it.is_exact()));
                 round.profile.record_aim(won.any(|it| it.leader == *winner));
             }
         } else if round.profile.has_new_sign() {
@@ -116,7 +116,7 @@ impl LogSearch {
     pub(super) fn judge(&self, trace: &Trace, options: &Options) -> Vec<Occurrence> {
         let mut background = Vec::new();
         self.pace.background.flag(trace, &mut background);
-        let reigns = all_reigns(trace, &background);
+        let reigns = known_reigns(trace, &background);
         coverage::log::judge(Record::new(trace, options, &background, &reigns))
     }
 

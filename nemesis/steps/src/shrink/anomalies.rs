@@ -41,7 +41,7 @@ pub fn anomalies(trace: &Trace) -> Vec<Anomaly> {
         found.extend(overtaker(trace, &attempts, step, message).map(|newer| anomaly(Some(newer))));
     }
     if trace.has_keys() {
-        let reigns = crate::reigns(trace);
+        let reigns = Vec::from_iter(crate::reigns(trace).into_iter().filter(Reign::is_exact));
         found.retain(|anomaly| matters_in_log(trace, &reigns, anomaly));
     }
     found

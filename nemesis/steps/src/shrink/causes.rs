@@ -15,7 +15,7 @@ pub(super) struct Causes<'a> {
 
 impl Trace {
     /// If a step is a short wait in which a node only finds its input, the step with that input.
-    pub(super) fn polled_input(&self, step: usize) -> Option<usize> {
+    pub(crate) fn polled_input(&self, step: usize) -> Option<usize> {
         let is_short = matches!(
             self.steps[step].action,
             Action::Wait {

@@ -76,9 +76,8 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
     let all = || 0..trace.steps.len();
     let action = |step: usize| &trace.steps[step].action;
     let has_keys = trace.has_keys();
-    let (mut cuts, mut campaigns) = (Vec::new(), Vec::new());
+    let (mut cuts, campaigns) = (Vec::new(), crate::reigns::campaigns(trace));
     if has_keys {
-        campaigns = super::campaigns::campaigns(trace);
         cuts = super::themes::propose(trace, &causes, &campaigns);
     }
     let mut add = |kind, subject, steps: Vec<usize>, chance| {

@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::campaigns::Campaign;
 use super::causes::Causes;
 use super::cuts::{Cut, Kind};
+use crate::reigns::Campaign;
 use crate::trace::{Action, Fate, Trace};
 
 /// A longer reign is divided at its next call, timer or fault.

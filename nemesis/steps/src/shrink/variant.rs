@@ -19,9 +19,9 @@ mod ending;
 mod network;
 mod twins;
 
-use super::campaigns::{Campaign, campaigns};
 use super::cuts::{Cut, Kind, smaller_fill};
 use crate::liveness::{self, KnownSymptoms, Rigour};
+use crate::reigns::{Campaign, campaigns};
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Fate, SLOW_POLL_MS, Trace};
 use twins::Twins;

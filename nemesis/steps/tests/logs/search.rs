@@ -67,7 +67,7 @@ fn a_lost_write_shrinks_to_a_short_story_that_replays_and_names_its_leaders() {
         let leader_at = |step| {
             steps::reigns(trace)
                 .into_iter()
-                .rfind(|reign| Some(reign.step) < step)
+                .rfind(|reign| reign.is_exact() && Some(reign.step) < step)
                 .unwrap()
         };
         let (first, second) = (leader_at(write.ended), leader_at(read.ended));

@@ -2,7 +2,7 @@
 
 use super::twins::{is_alike, similarity};
 use super::{LONG_WAIT_MS, Played, Variant};
-use crate::shrink::campaigns::Campaign;
+use crate::reigns::Campaign;
 
 /// A candidate may have to catch up with the voters' term, and to outlast their loyalty.
 const CAMPAIGN_RETRIES: usize = 2;

@@ -266,7 +266,8 @@ impl Profile {
     /// Learns from an election of a survey. Only the first election of a round is easier than others.
     pub(crate) fn record(&mut self, mut victory: Victory, had_leader: bool, reigns: &[Reign]) {
         // A voter may have won an earlier attempt by accident. The method that has found that leader says nothing then.
-        let is_accident = |it: &Reign| it.is_exact && it.leader == victory.leader && it.step < victory.start;
+        let is_accident =
+            |it: &Reign| it.is_exact() && it.leader == victory.leader && it.step < victory.start;
         if had_leader && reigns.last().is_some_and(is_accident) && self.accidents < SAMPLES_MIN {
             self.accidents += 1;
             return;

@@ -1,7 +1,7 @@
 //! The current leader, and changes of the leader in which any member of a majority may win.
 
 use super::{Round, others};
-use crate::reigns::{Reign, all_reigns};
+use crate::reigns::{Reign, known_reigns};
 use crate::search::Played;
 
 /// The most keys that are read after the last election of a round.
@@ -10,7 +10,7 @@ const FINAL_READS_MAX: usize = 8;
 impl Round<'_> {
     /// The reigns that the trace shows so far. This reads the whole trace.
     pub(crate) fn reigns(&self) -> Vec<Reign> {
-        all_reigns(self.player.trace(), &self.player.background)
+        known_reigns(self.player.trace(), &self.player.background)
     }
 
     /// The latest leader. The winner of the last move counts although the trace may show its lead only at its first call.

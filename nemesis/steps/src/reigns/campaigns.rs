@@ -1,39 +1,32 @@
 //! Finds the exchanges in which a node's timer and the responses of its peers make it address further nodes.
 //!
-//! Unlike [`crate::reigns()`], this needs no evidence that the node leads, and has the steps that a variant has to repeat. A wrong
-//! guess only wastes a try.
+//! This needs no evidence that the node leads, so a campaign is only a guess. Shrinking repeats its steps, where a wrong guess
+//! only wastes a try.
 
 use crate::content::Content;
 use crate::trace::{Action, Trace};
 
 #[derive(Clone)]
-pub(super) struct Campaign {
-    pub(super) node: usize,
-    pub(super) voters: Vec<usize>,
+pub(crate) struct Campaign {
+    pub(crate) node: usize,
+    pub(crate) voters: Vec<usize>,
     /// The step that has sent the first requests, and the deliveries that follow from it up to the victory.
-    pub(super) steps: Vec<usize>,
+    pub(crate) steps: Vec<usize>,
     /// The steps in which responses cause a new type of request: the victory, and before it perhaps the end of the pre-vote.
-    pub(super) broadcasts: Vec<usize>,
+    pub(crate) broadcasts: Vec<usize>,
 }
 
 impl Campaign {
-    pub(super) fn victory(&self) -> usize {
+    pub(crate) fn victory(&self) -> usize {
         self.broadcasts[self.broadcasts.len() - 1]
     }
 }
 
-/// The steps of a store's round in which a node seems to win an election or a pre-vote.
-pub fn victories(trace: &Trace) -> Vec<usize> {
-    let campaigns = if trace.has_keys() {
-        campaigns(trace)
-    } else {
-        Vec::new()
-    };
-    campaigns.iter().map(Campaign::victory).collect()
-}
-
-/// In the order of their first steps.
-pub(super) fn campaigns(trace: &Trace) -> Vec<Campaign> {
+/// The campaigns of a round with keys, in the order of their first steps.
+pub(crate) fn campaigns(trace: &Trace) -> Vec<Campaign> {
+    if !trace.has_keys() {
+        return Vec::new();
+    }
     let kind = |step: usize| trace.sent_in(step).last().map(Content::of);
     let received = |step: usize| trace.delivered(trace.polled_input(step).unwrap_or(step));
     let cause = |step: usize| Some(trace.first_sent(received(step)?));
