@@ -2,15 +2,15 @@
 //!
 //! A replay can take more than a second, so each try counts: `cuts` guesses from the `causes` which steps are
 //! needless, and `odds` combines those guesses. For a store, `themes` adds large cuts along its `campaigns`, and a try is a
-//! `variant`, which adapts to the nodes. The trace of a successful try is the base of the next try. Afterwards, `anomalies`
+//! `cut_round`, which adapts to the nodes. The trace of a successful try is the base of the next try. Afterwards, `anomalies`
 //! tests which late messages and duplicates the result needs.
 
 mod anomalies;
 mod causes;
+mod cut_round;
 mod cuts;
 mod odds;
 mod themes;
-mod variant;
 
 pub use anomalies::{anomalies, test_anomalies};
 
@@ -66,7 +66,7 @@ impl FewerSteps {
     pub fn play(&self, stepper: &mut impl Stepper) -> TrialResult {
         let WholeTrace(original) = &self.original;
         let origins = if original.has_keys() && !self.cuts.is_empty() {
-            variant::play(original, &self.cuts, stepper)?
+            cut_round::play(original, &self.cuts, stepper)?
         } else {
             let script = apply(&self.cuts, original);
             let replayed = replay_changed(&script, &changed_nodes(&self.cuts, original), stepper)?;

@@ -50,11 +50,11 @@ pub(super) fn lacks_removed_nodes(stepper: &dyn Stepper, check: &LivenessCheck) 
         let mut recent = trace.messages.iter().filter(|it| it.sent >= second_half);
         recent.any(|it| it.from == node && it.to != node)
     };
-    let (in_doubt, members): (Vec<usize>, Vec<usize>) = check
+    let (uncertain, members): (Vec<usize>, Vec<usize>) = check
         .nodes
         .iter()
         .partition(|&&node| trace.may_be_no_member(node));
-    let silent = in_doubt
+    let silent = uncertain
         .iter()
         .filter(|&&node| !trace.has_left(node) && !sends(node));
     !certain_members_suffice(stepper, &check.nodes) && silent.count() >= members.len()

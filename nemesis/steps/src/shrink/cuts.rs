@@ -171,7 +171,7 @@ pub(crate) fn propose(trace: &Trace) -> Vec<Cut> {
         match action(step) {
             it if it.crash() == Some(Crash::PowerFailure) => add(Kind::Soften, step, vec![step], 0.7),
             Action::Fill { count: 8.., .. } => add(Kind::Soften, step, vec![step], 0.6),
-            // A variant of a store tries that with each chain.
+            // A cut round of a store tries that with each chain.
             Action::Wait { .. } if chain.len() > 1 && !is_forced(&chain) && !has_keys => {
                 add(Kind::Step, step, vec![step], 0.25)
             }

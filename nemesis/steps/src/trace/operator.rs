@@ -254,10 +254,10 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_in_doubt_from_the_request_for_its_removal_until_the_confirmation() {
+    fn a_membership_is_uncertain_from_the_request_for_its_removal_until_the_confirmation() {
         let calls = [Remove, Add, Join, Confirm].map(|step| (step, 2, OK));
-        let doubts = [0, 1, 2, 3, 4].map(|count| after(&calls[..count]).may_be_no_member(2));
-        assert_eq!(doubts, [false, true, true, true, false]);
+        let is_uncertain = [0, 1, 2, 3, 4].map(|count| after(&calls[..count]).may_be_no_member(2));
+        assert_eq!(is_uncertain, [false, true, true, true, false]);
         assert!(after(&[(Remove, 2, Outcome::Info)]).may_be_no_member(2));
         assert!(!after(&[(Remove, 2, OK), (Add, 2, Outcome::Info), (Join, 2, OK)]).allows(Confirm, 2));
     }

@@ -174,7 +174,7 @@ impl Place {
         };
         let attempts: usize = self.attempts.iter().sum();
         let hit_rate = (1 + self.holds) as f64 / (1 + attempts) as f64;
-        // The input during a save has many more variants than a crash.
+        // The input during a save has many more cases than a crash.
         let decay = if self.is_background { 0.3 } else { 1.0 };
         let repetition = (1.0 + self.attempts[disturbance as usize] as f64).powf(decay);
         self.promise(disturbance) * rarity * hit_rate / repetition

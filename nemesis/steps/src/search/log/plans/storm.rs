@@ -304,7 +304,7 @@ impl<'a, 'b> Storm<'a, 'b> {
                     }
                 }
             }
-            // Even a refused removal puts its member in doubt, so the operator asks a node that has just served.
+            // Even a refused removal makes its membership uncertain, so the operator asks a node that has just served.
             let trace = round.player.trace();
             if !has_served || nodes.iter().any(|&node| trace.may_be_no_member(node)) {
                 return Ok(());

@@ -7,7 +7,7 @@ use crate::trace::{MemberStep, OperatorCall, Outcome};
 
 /// The most heartbeats for a change.
 const HEARTBEATS_MAX: usize = 4;
-/// The chance that a removal is requested from a follower. Even a refused request puts its member in doubt.
+/// The chance that a removal is requested from a follower. Even a refused request makes the membership uncertain.
 const UNPROMISING_REMOVAL: f64 = 0.12;
 
 impl Round<'_> {

@@ -1,4 +1,4 @@
-//! Pairs the recorded messages with the messages of a variant. Twins have the same cause and the same link, but their
+//! Pairs the recorded messages with the messages of a cut round. Twins have the same cause and the same link, but their
 //! contents may differ in any way.
 
 use std::cmp::Reverse;

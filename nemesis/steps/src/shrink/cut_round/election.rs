@@ -1,13 +1,13 @@
 //! Lets the recorded winners win again, although the terms and timers of their voters have changed.
 
 use super::twins::{is_alike, similarity};
-use super::{LONG_WAIT_MS, Played, Variant};
+use super::{CutRound, LONG_WAIT_MS, Played};
 use crate::reigns::Campaign;
 
 /// A candidate may have to catch up with the voters' term, and to outlast their loyalty.
 const CAMPAIGN_RETRIES: usize = 2;
 
-impl Variant<'_> {
+impl CutRound<'_> {
     /// Repeats a campaign if the current step has not had the recorded effect.
     pub(super) fn win_campaign(&mut self) -> Played {
         let (original, step) = (self.original, self.position);

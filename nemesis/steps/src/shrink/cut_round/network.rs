@@ -1,12 +1,12 @@
-//! The deliveries and losses of a variant.
+//! The deliveries and losses of a cut round.
 
-use super::{Edit, LONG_WAIT_MS, Played, Variant};
+use super::{CutRound, Edit, LONG_WAIT_MS, Played};
 use crate::trace::{Action, Fate, Trace};
 
 /// The most replies that continue one exchange.
 const REPLIES_MAX: usize = 8;
 
-impl Variant<'_> {
+impl CutRound<'_> {
     pub(super) fn play_delivery(&mut self, step: usize, recorded: usize) -> Played {
         let original = self.original;
         let (sent, node) = (original.messages[recorded].sent, original.messages[recorded].to);

@@ -1,7 +1,7 @@
-//! Drives the calls that show a violation. The damage is often done long before a client sees it, so a variant without its
+//! Drives the calls that show a violation. The damage is often done long before a client sees it, so a cut round without its
 //! last reigns ends with a read at its leader.
 
-use super::{Played, Variant};
+use super::{CutRound, Played};
 use crate::trace::{Action, Fate, Operation};
 
 /// The waits that a call gets. A leader may send entries, and then their commit index, only with its heartbeats.
@@ -10,7 +10,7 @@ const WAIT_MS: u64 = 1_000;
 /// The most steps of an ending.
 const STEPS_MAX: usize = 60;
 
-impl Variant<'_> {
+impl CutRound<'_> {
     /// Completes the calls on the key of the violation that have succeeded in the current recorded step.
     pub(super) fn complete_witnesses(&mut self) -> Played {
         let (original, step) = (self.original, self.position);

@@ -1,9 +1,9 @@
 //! Plays the round of a store without some of its steps.
 //!
 //! One removed step changes the terms, batches and random timeouts of all later steps, so a replay would soon miss its
-//! messages. A variant keeps the purpose of each step instead:
+//! messages. A cut round keeps the purpose of each step instead:
 //!
-//! | recorded step | the variant |
+//! | recorded step | the cut round |
 //! |---|---|
 //! | a wait that sends something | waits until the same node sends on the same links |
 //! | a delivery | delivers the message's *twin*, or else a similar message that has no recorded twin |
@@ -41,14 +41,14 @@ enum Edit {
     Reset,
 }
 
-/// Begins a round and plays the variant. Returns for each new step the index of the recorded step that it was performed for.
+/// Begins a round and plays the cut round. Returns for each new step the index of the recorded step that it was performed for.
 pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) -> Played<Vec<usize>> {
     if original.holds.is_empty() {
         stepper.begin_round()?;
     } else {
         stepper.begin_round_with_saves()?;
     }
-    let mut variant = Variant {
+    let mut round = CutRound {
         original,
         edits: edits(original, cuts),
         campaigns: campaigns(original),
@@ -58,15 +58,15 @@ pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) ->
         origins: Vec::new(),
         stepper,
     };
-    while variant.position < original.lead_up() && !variant.is_over() {
-        variant.play_step(variant.position)?;
-        variant.win_campaign()?;
-        variant.complete_witnesses()?;
-        variant.position += 1;
+    while round.position < original.lead_up() && !round.is_over() {
+        round.play_step(round.position)?;
+        round.win_campaign()?;
+        round.complete_witnesses()?;
+        round.position += 1;
     }
     match &original.liveness_check {
-        None => variant.seek_finding()?,
-        Some(check) => variant.act(|stepper| {
+        None => round.seek_finding()?,
+        Some(check) => round.act(|stepper| {
             let known = KnownSymptoms::default();
             let rigour = Rigour {
                 converges: check.converges,
@@ -75,7 +75,7 @@ pub(super) fn play(original: &Trace, cuts: &[Cut], stepper: &mut dyn Stepper) ->
             liveness::check(stepper, &check.nodes, check.span_ms, None, rigour, &known).map(drop)
         })?,
     }
-    Ok(variant.origins)
+    Ok(round.origins)
 }
 
 fn softened(action: &Action) -> Action {
@@ -114,7 +114,7 @@ fn edits(original: &Trace, cuts: &[Cut]) -> Vec<Edit> {
     edits
 }
 
-struct Variant<'a> {
+struct CutRound<'a> {
     original: &'a Trace,
     edits: Vec<Edit>,
     campaigns: Vec<Campaign>,
@@ -127,7 +127,7 @@ struct Variant<'a> {
     stepper: &'a mut dyn Stepper,
 }
 
-impl Variant<'_> {
+impl CutRound<'_> {
     fn now(&self) -> &Trace {
         self.stepper.trace()
     }
