@@ -147,7 +147,7 @@ pub struct Anomaly {
 /// One step. It ends when all nodes are idle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(from = "stored::StoredStep", into = "stored::StoredStep")]
-#[schemars(with = "stored::StoredStep", inline)]
+#[schemars(with = "stored::StoredStep")]
 pub struct Step {
     /// What the harness did.
     pub action: Action,
