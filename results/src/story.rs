@@ -130,8 +130,8 @@ impl<'a> Story<'a> {
         let other_values =
             "These steps are from another execution of the round, which returned other values.";
         let other_values = self.values.differ_from_headline.then(|| other_values.to_owned());
-        let untested = "Some messages arrive late or twice without a mark, because no replay has shown whether the \
-                        finding needs that.";
+        let untested =
+            "Some messages arrive out of order or twice. Whether the bug needs that was not tested.";
         let untested = self
             .anomalies
             .iter()
@@ -143,7 +143,10 @@ impl<'a> Story<'a> {
             "Shrinking ran out of time, so some steps may be needless; `harness shrink RUN` continues it."
         };
         let reliability = self.trace.reliability.map(|it| {
-            let rate = format!("The step file failed in {} of {} replays", it.failed, it.replays);
+            let rate = format!(
+                "These steps reproduced the failure in {} of {} replays",
+                it.failed, it.replays
+            );
             match it.passes_needed() {
                 _ if it.failed == it.replays => format!("{rate}."),
                 Some(needed) => format!("{rate}, so a test replays it {needed} times."),

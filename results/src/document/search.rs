@@ -36,12 +36,9 @@ impl Results {
             .nemesis
             .iter()
             .filter(|kind| !["kill", "disk"].contains(&kind.as_str()));
-        let kept: Vec<&str> = kept.map(String::as_str).collect();
-        let faults = if kept.is_empty() {
-            "partition".to_owned()
-        } else {
-            kept.join(",")
-        };
+        // Without partitions, a key-value store gets no stepped rounds by default.
+        let others = kept.map(String::as_str).filter(|kind| *kind != "partition");
+        let faults = Vec::from_iter(["partition"].into_iter().chain(others)).join(",");
         Some(line(&format!(
             "The steps restart {}, which had stored nothing in the data directory. If the program keeps its state \
              in memory, search for other bugs without kills: harness test {} --nemesis {faults}",

@@ -37,13 +37,17 @@ impl Story<'_> {
         let (verb, remark) = match (votes[0].evidence, votes.len()) {
             (VoteEvidence::Consent, 1) => ("votes", ""),
             (VoteEvidence::Consent, _) => ("vote", ""),
-            (VoteEvidence::UnclearReply, 1) => ("is asked to vote", ", and may refuse"),
-            (VoteEvidence::UnclearReply, _) => ("are asked to vote", ", and may refuse"),
-            (VoteEvidence::OwnRequest, _) => ("asks for votes", ", and may vote itself"),
+            (VoteEvidence::UnclearReply, 1) => ("is asked to vote", " (reply not understood)"),
+            (VoteEvidence::UnclearReply, _) => ("are asked to vote", " (reply not understood)"),
+            (VoteEvidence::OwnRequest, _) => ("proposes", " (its own vote needs no message)"),
         };
         let mut spans = vec![Span::plain(format!("{nodes} {verb}"))];
+        let is_proposal = votes[0].evidence == VoteEvidence::OwnRequest;
         if let Some(value) = votes[0].value {
-            spans.extend([Span::plain(" for "), self.values.span(&value.into())]);
+            let joint = if is_proposal { " " } else { " for " };
+            spans.extend([Span::plain(joint), self.values.span(&value.into())]);
+        } else if is_proposal {
+            spans.push(Span::plain(" a value"));
         }
         spans.push(Span::plain(remark));
         spans

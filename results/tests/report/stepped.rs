@@ -156,7 +156,7 @@ fn a_message_has_a_mark_only_if_an_experiment_has_shown_that_the_violation_needs
         let Documents { block, page, .. } = documents(trace);
         let has_mark = block.contains("late: after PREPARE 2 (step 6)");
         assert_eq!(page.contains("step-arrow late"), has_mark);
-        (has_mark, block.contains("without a mark"))
+        (has_mark, block.contains("the bug needs that was not tested"))
     };
     assert_eq!(shown(&trace), (false, true), "an older run has no experiments");
     trace.anomalies = steps::anomalies(&trace);

@@ -78,7 +78,7 @@ fn a_suite_has_a_line_for_each_file_and_no_file_passes_by_luck() {
         1,
         &format!("{test} --schedule {old} --shrink-budget 0.1s --jobs 1"),
     );
-    assert!(text.contains("The step file failed in"), "{text}");
+    assert!(text.contains("These steps reproduced the failure in"), "{text}");
     let mut file = step_file(&place);
     assert_eq!(file["reliability"]["failed"], file["reliability"]["replays"]);
 

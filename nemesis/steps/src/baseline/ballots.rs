@@ -3,8 +3,6 @@
 //! A ballot is a number that a node's requests of both phases share. The baseline has one attempt, in which many fields are
 //! equal by chance, so the attempts of the finding choose among them.
 
-use std::fmt;
-
 use super::fields::{Fields, last_name};
 use super::forms::{Form, Forms};
 use super::parts::Part;
@@ -18,12 +16,6 @@ const PORT_MIN: i64 = 1000;
 /// A number, or a round and the number of its proposer. Equal ballots of different nodes have no known order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Ballot(pub(crate) Vec<i64>);
-
-impl fmt::Display for Ballot {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Vec::from_iter(self.0.iter().map(i64::to_string)).join("."))
-    }
-}
 
 impl Ballot {
     /// An encoder may omit a field that is zero.

@@ -94,6 +94,30 @@ impl<'a> Conversation<'a> {
         Some(conversation)
     }
 
+    /// A ballot as the labels of messages show it: `13` or `(1,n3)`. Of the parts after the second, it has only those that vary.
+    pub(crate) fn spelled(&self, ballot: &Ballot) -> String {
+        let prepare = self.forms.all.iter().find(|it| it.phase == Phase::Prepare);
+        let node = |position: usize, number: i64| {
+            let form = prepare?;
+            form.request().node_keys.get(form.ballot_keys.get(position)?)?;
+            self.trace
+                .nodes
+                .get(usize::try_from(number).ok()?.checked_sub(1)?)
+        };
+        let is_shown = |&(position, number): &(usize, &i64)| {
+            let mut ballots = self.parts.iter().filter_map(|it| it.ballot.as_ref());
+            position < 2 || ballots.any(|other| other.0.get(position) != Some(number))
+        };
+        let shown = ballot.0.iter().enumerate().filter(is_shown);
+        let parts = Vec::from_iter(
+            shown.map(|(at, &number)| node(at, number).cloned().unwrap_or_else(|| number.to_string())),
+        );
+        match &parts[..] {
+            [number] => number.clone(),
+            _ => format!("({})", parts.join(",")),
+        }
+    }
+
     fn read_requests(&mut self) {
         let is_decree = !self.baseline.is_log;
         for (part, form) in self.parts.iter_mut().zip(&self.request_forms) {

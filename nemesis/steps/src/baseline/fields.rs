@@ -36,6 +36,8 @@ pub(super) struct Fields {
     /// Also has the numbers within Base64.
     pub(super) numbers: Vec<i64>,
     pub(super) has_blob: bool,
+    /// The keys of the numbers that stand for the name of a node.
+    pub(super) node_keys: BTreeSet<String>,
 }
 
 /// An open bracket.
@@ -106,6 +108,7 @@ impl Fields {
         self.has_blob |= text.len() >= BLOB_CHARS_MIN;
         if let Some(node) = nodes.iter().position(|name| name == text) {
             self.add(frame, Token::Number(node as i64 + 1));
+            self.node_keys.extend(self.all.last().map(|it| it.key.clone()));
         } else if let Some(numbers) = numbers_in_base64(text) {
             self.numbers.extend(&numbers);
             match numbers[..] {

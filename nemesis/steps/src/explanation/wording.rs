@@ -105,9 +105,9 @@ impl<'a> Wording<'a> {
         spelled.cloned().unwrap_or_else(|| value.to_string())
     }
 
-    /// `ballot 13` or `term 2`
+    /// `ballot 13`, `ballot (1,n3)` or `term 2`
     pub(super) fn ballot(&self, ballot: &Ballot) -> String {
-        format!("{} {ballot}", self.round.ballot_noun)
+        format!("{} {}", self.round.ballot_noun, self.round.spelled(ballot))
     }
 
     pub(super) fn link(&self, rule: Rule, node: usize, step: usize, facts: String) -> Link {

@@ -99,7 +99,7 @@ impl SearchReport {
             Sufficiency::Futile(shortfall) | Sufficiency::Starting(shortfall) => self.explain(shortfall),
             Sufficiency::TooShort => format!("it ended after only {rounds}"),
             Sufficiency::Unrecognised => "the phases of Paxos were not recognised".to_owned(),
-            Sufficiency::Narrow => format!("{rounds} exercised few of the protocol rules"),
+            Sufficiency::Narrow => format!("{rounds} reached few of the situations that can expose a bug"),
             Sufficiency::Sufficient => return None,
         })
     }

@@ -32,7 +32,7 @@ fn a_reply_that_may_be_a_refusal_is_not_called_a_vote() {
     assert!(
         documents(&trace)
             .block
-            .contains("n1 is asked to vote, and may refuse")
+            .contains("n1 is asked to vote (reply not understood)")
     );
     trace.votes[0].node = 3;
     assert!(!documents(&trace).block.contains("step by step"));

@@ -46,20 +46,22 @@ fn a_reply_with_the_higher_ballot_is_no_vote() {
 
 #[test]
 fn a_ballot_may_be_a_structure() {
-    let spelled = |text: &str| {
-        let ballot = |node| format!(r#"{{"ballot":{{"node":{node},"round":1}}}}"#);
-        text.replace("11", &ballot(1)).replace("13", &ballot(3))
-    };
     let round = "n1 proposes 106 | n2,n3 1a 11
          n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
          n3 proposes 107 | n1,n2 1a 13
          n3>n2 1a < 1b 13 0 0
          n1>n2 2a < «2b¦ZZ» 11";
-    System::new(3, &spelled(CALM)).check(
-        "broken-promise",
-        "n2 promises ballot 1.3 in step 5",
-        &spelled(round),
-    );
+    for (fields, facts) in [
+        (r#""node":N,"round":1"#, "n2 promises ballot (1,3) in step 5"),
+        (
+            r#""round":1,"node":"nN","start":1"#,
+            "n2 promises ballot (1,n3) in step 5",
+        ),
+    ] {
+        let ballot = |node| format!(r#"{{"ballot":{{{}}}}}"#, fields.replace('N', node));
+        let spelled = |text: &str| text.replace("11", &ballot("1")).replace("13", &ballot("3"));
+        System::new(3, &spelled(CALM)).check("broken-promise", facts, &spelled(round));
+    }
 }
 
 #[test]
