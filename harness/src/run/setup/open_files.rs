@@ -32,12 +32,14 @@ pub fn reserve(plan: &Plan) -> Result<()> {
     let needed =
         FILES_OF_HARNESS + FILES_PER_NODE * plan.nodes.len() as u64 + per_client * plan.all_clients();
     let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).context("cannot read the limit on open files")?;
+    // The advice includes the margin, because the proxy network needs further files.
+    let ample = (needed * MARGIN).max(USUAL_LIMIT);
     ensure!(
         hard >= needed,
-        "the run needs about {needed} open files, but the limit is {hard}; raise it with `ulimit -n`, or use fewer \
-         clients (--concurrency)"
+        "the run needs at least {needed} open files, but the hard limit is {hard}; raise it with `ulimit -n {ample}` as \
+         root, or with `--ulimit nofile={ample}` for a container. Fewer clients (--concurrency) need fewer files"
     );
-    let wanted = (needed * MARGIN).max(USUAL_LIMIT).min(hard);
+    let wanted = ample.min(hard);
     if soft < wanted {
         setrlimit(Resource::RLIMIT_NOFILE, wanted, hard)
             .with_context(|| format!("cannot raise the limit on open files; use `ulimit -n {wanted}`"))?;

@@ -87,12 +87,17 @@ fn a_low_hard_limit_on_open_files_is_named_before_the_run() {
     let place = Place::new();
     let output = run_with_limit(&place, "ulimit -n 64", &format!("{KILLS} --network proxy"));
     assert_eq!(output.status.code(), Some(255));
-    assert!(
-        err(&output).contains("the limit is 64; raise it with `ulimit -n`"),
-        "{}",
-        err(&output)
-    );
+    let text = err(&output);
+    let (_, advice) = text.split_once("limit is 64; raise it with `").expect(&text);
     assert!(!place.store().exists());
+    let (limit, _) = advice.split_once('`').unwrap();
+    let options = "--network proxy --steps off --nemesis none --op-limit 20 --evidence off";
+    let output = run_with_limit(
+        &place,
+        limit,
+        &format!("test --node-count 3 --concurrency 12 {options}"),
+    );
+    assert!(output.status.success(), "{}{}", out(&output), err(&output));
 }
 
 #[test]
