@@ -233,7 +233,8 @@ impl Run<'_> {
             evidence::STEPS_REPEATED => Some(AdviceRow::new(
                 "step-file",
                 "",
-                "allow more replays with --time-limit, or put the bug back and record new steps with --steps only",
+                "a higher --time-limit if the number of needed replays is named; otherwise put the bug back and record new \
+                 steps with --steps only",
             )),
             evidence::STEPS_FIT => Some(AdviceRow::new(
                 "step-file",

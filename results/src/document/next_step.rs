@@ -50,9 +50,16 @@ impl Results {
         } else {
             format!(", with {}", listed(&additions, "and"))
         };
+        // The user may have left out kills on purpose, as the advice for a stall after restarts says.
+        let adds_restarts = next.faults.iter().any(|fault| fault == "kill");
+        let condition = if adds_restarts {
+            " (only if the system has to survive a restart of all nodes at once)"
+        } else {
+            ""
+        };
         Some(NextStep {
             purpose: line(&format!(
-                "{cause}To cover more, search for about {} rounds{with}:",
+                "{cause}To cover more, search for about {} rounds{with}{condition}:",
                 count(next.rounds)
             )),
             arguments: arguments(run, next),
