@@ -73,6 +73,30 @@ fn a_remote_cluster_is_tested_like_a_local_one_and_cleaned_up() {
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
+fn soak_partitions_take_effect_once_the_named_port_is_in_ports() {
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
+    let lab = Lab::new(3);
+    let test = |ports: &str| {
+        let descriptor = include_str!("../../../../cluster/systems/paxos.toml");
+        fs::write(lab.path("mydb.toml"), descriptor.replace("[7000, 7001]", ports)).unwrap();
+        run_test(
+            &lab,
+            "mydb.toml --nemesis partition --time-limit 5 --rate 100 --seed 1",
+        )
+    };
+    let results = test("[7000]");
+    assert!(
+        results["advice"]
+            .to_string()
+            .contains("adding port 7001 to `ports`"),
+        "{results}"
+    );
+    let results = test("[7000, 7001]");
+    assert!(is_confirmed(&results, "partition"), "{results}");
+}
+
+#[test]
 #[ignore = "needs root, sshd, ip, nft, luck"]
 fn soak_a_planted_bug_is_found_on_other_machines() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);

@@ -358,6 +358,45 @@ fn an_ordinary_user_may_open_a_low_port_and_any_exposed_port_shows_readiness() {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, Redis"]
+fn soak_disk_faults_reach_the_data_once_its_directory_is_in_volumes() {
+    require(&[NAMESPACES, FUSE, REDIS]);
+    let place = Place::new();
+    let config =
+        json!({ "WorkingDir": "/data", "Volumes": { "/unused": {} }, "ExposedPorts": { "80/tcp": {} } });
+    let archive = place.directory.path().join("image.tar");
+    save(&archive, &["/usr/bin/redis-server"], "redis", config);
+    let fault = json!({"kind": "disk", "nodes": ["n1"], "effect": {"does": "full"}});
+    let schedule = json!({"faults": [{"end_ms": 1000, "fault": fault}]});
+    let schedule = place.write("full.json", &schedule.to_string());
+    let test = |keys: &str| {
+        let end = format!("\"80\", \"--appendonly\", \"yes\"]\n{keys}");
+        let descriptor = place.write("db.toml", &PORT_80.replace("\"80\"]", &end));
+        run_test(
+            &place,
+            &[
+                "test",
+                &descriptor,
+                "--schedule",
+                &schedule,
+                "--time-limit",
+                "3",
+                "--rate",
+                "50",
+            ],
+        )
+        .1
+    };
+    let results = test("");
+    assert!(
+        results["advice"].to_string().contains("to `volumes` of [node]"),
+        "{results}"
+    );
+    let results = test("volumes = ['/data']");
+    assert_eq!(results["faults"][0]["confirmed"], true, "{results}");
+}
+
+#[test]
 #[ignore = "needs namespaces, Redis"]
 fn an_entrypoint_that_always_changes_its_user_gets_a_hint() {
     require(&[NAMESPACES, REDIS]);

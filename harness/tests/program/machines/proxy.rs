@@ -312,6 +312,13 @@ fn without_namespaces_a_requested_switch_is_not_replaced() {
         text.contains("/dev/net/tun is missing") && text.contains("or use --network proxy"),
         "{text}"
     );
+    let advised = "test --network proxy --node-count 3 --nemesis none --op-limit 20 --evidence off";
+    let output = without(&Place::new(), NO_TUN, &Vec::from_iter(advised.split(' ')));
+    let text = err(&output) + &out(&output);
+    assert!(
+        output.status.success() && text.contains("network: proxy (no disk"),
+        "{text}"
+    );
     let clock = ["test", "--nemesis", "kill,clock", "--time-limit", "2"];
     let output = without(&place, NO_TUN, &clock);
     assert_eq!(output.status.code(), Some(254));

@@ -2,7 +2,7 @@
 //!
 //! Read next: `timed/advice/followed.rs` for the advice about load and responses.
 
-use crate::place::{Place, err, out};
+use crate::place::{Place, ROOT, err, out};
 use crate::stepped::logs::{changed, example, fixed_program, tutorial};
 use regex::Regex;
 use std::fs;
@@ -211,10 +211,121 @@ fn soak_nodes_that_recover_from_their_peers_pass_both_advised_runs() {
     let text = place.expect_words(2, &format!("{test} --steps only {search}"));
     let without_restarts = find(r"with (--nemesis \S+), which searches without restarts", &text);
     let one_at_a_time = find(r"with (--steps [^,]+), which .*? has no stepped rounds", &text);
-    place.expect(0, &format!("{test} --steps only {search} {without_restarts}"));
+    let text = place.expect_words(0, &format!("{test} --steps only {search} {without_restarts}"));
+    let proposal = find(r"To cover more, (.*?): harness", &text);
+    assert!(
+        proposal.contains("`kill`") && proposal.contains("only if the system has to survive a restart"),
+        "{text}"
+    );
     assert_eq!(place.results()["stepped_rounds"], 8);
     place.expect(
         0,
         &format!("{test} --time-limit 15 --rate 30 --seed 1 {one_at_a_time}"),
     );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_the_key_that_a_failed_start_names_lets_the_search_run() {
+    let main = "    node = Node()\n";
+    let short = "ready = { timeout_ms = 1000 }\n";
+    for (code, wrong, advice, right) in [
+        (
+            "import _thread; _thread.start_new_thread(lambda: sys.stdin.read() or os._exit(0), ()); time.sleep(0.2)",
+            "",
+            "`terminal = true` in [node]",
+            "terminal = true\n",
+        ),
+        (
+            "while time.process_time() < 1.2: sum(range(100_000))",
+            short,
+            "raise `timeout_ms` in [node.ready]",
+            "ready = { timeout_ms = 120000 }\n",
+        ),
+    ] {
+        let place = Place::new();
+        let test = |keys: &str| {
+            let (start, node) = (format!("    {code}\n{main}"), format!("[node]\n{keys}"));
+            let test = raft(&place, &[(main, &start)], &[("[node]\n", &node)]);
+            format!(
+                "{test} --steps only --nemesis partition --round-limit 1 --time-limit 5m --seed 1 --evidence off"
+            )
+        };
+        let text = place.expect_words(255, &test(wrong));
+        assert!(text.contains(advice), "{text}");
+        place.expect(0, &test(right));
+        assert_eq!(place.results()["stepped_rounds"], 1, "{advice}");
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_proposer_without_a_vote_need_not_start_before_its_proposal() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let directory = format!("{ROOT}/harness/tests/program/descriptors/interfaces");
+    let right = fs::read_to_string(format!("{directory}/proposer-arguments.toml")).unwrap();
+    let right = right.replace("{dir}", &directory);
+    let test = |descriptor: &str| format!("test {} {ROUNDS}", place.write("system.toml", descriptor));
+    let wrong = changed(right.clone(), &[("votes = false\n", "")]);
+    let text = place.expect_words(255, &test(&wrong));
+    assert!(text.contains("give it a role with `votes = false`"), "{text}");
+    place.expect(0, &test(&right));
+    assert_eq!(place.results()["stepped_rounds"], 3);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_learner_without_a_vote_is_no_part_of_a_majority() {
+    let place = Place::new();
+    place.write(
+        "learner.py",
+        "from socketserver import *\n\
+        class Refusal(StreamRequestHandler):\n    \
+            def handle(self): self.rfile.readline() and self.wfile.write(b'NOT_LEADER\\n')\n\
+        TCPServer.allow_reuse_address = True\n\
+        ThreadingTCPServer(('127.0.0.1', 5003), Refusal).serve_forever(None)\n",
+    );
+    let test = |tables: &str| {
+        let learner = "command = ['python3', '-S', '{dir}/learner.py']\nports = [5003]";
+        let tables = format!("{tables}\n{learner}\n[workload.register]\n");
+        let nodes = if tables.contains("[role.") {
+            ""
+        } else {
+            "nodes = 3\n"
+        };
+        let descriptor = [
+            ("nodes = 3\n", nodes),
+            ("\"{count}\"", "\"2\""),
+            ("[workload.register]\n", &tables),
+        ];
+        let search = "--steps only --nemesis partition --round-limit 4 --time-limit 5m --seed 1 --fail-fast --no-shrink";
+        let test = format!("{} {search}", raft(&place, &[], &descriptor));
+        place.run_test(&Vec::from_iter(test.split(' '))).1
+    };
+    let is_stall = |results: &serde_json::Value| results["steps"]["progress_check"]["is_stall"] == true;
+    let results = test("[override.n3]");
+    assert!(is_stall(&results), "{}", results["reason"]);
+    let reason = results["reason"].to_string();
+    let key = find(r"need a role with (votes = false)", &reason);
+    // Two voters seldom change their leader, so the run may lack evidence.
+    let results = test(&format!(
+        "[role.voter]\nnodes = 2\n[role.learner]\nnodes = 1\n{key}"
+    ));
+    assert!(!is_stall(&results), "{}", results["reason"]);
+    assert_eq!(results["stepped_rounds"], 4);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_higher_time_limit_allows_the_replays_that_a_step_file_needs() {
+    let place = Place::new();
+    let steps = r#"{"reliability": {"failed": 10, "replays": 20}, "steps": [{"do": "wait", "node": "n1"}]}"#;
+    let steps = place.write("steps.json", steps);
+    let test = format!("{} --schedule {steps}", raft(&place, &[], &[]));
+    let text = place.expect_words(2, &format!("{test} --time-limit 10ms"));
+    assert!(text.contains("What helps: a higher --time-limit"), "{text}");
+    let needed = find(r"10 replays passed, but (\d+) are needed", &text);
+    let text = place.expect_words(0, &format!("{test} --time-limit 5m"));
+    assert!(text.contains(&format!("{needed} replays passed")), "{text}");
 }

@@ -164,6 +164,27 @@ fn a_log_without_a_read_is_judged_by_its_lines() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
+fn soak_the_advised_terminal_reveals_the_lines_that_a_program_buffers() {
+    let place = Place::new();
+    // Like C's stdio, `open` buffers lines only for a terminal.
+    let statement = "self.out = getattr(self, 'out', None) or open(1, 'w', 1 if os.isatty(1) else 1 << 20); \
+                     print(f'applied {self.commit_index}: {command}', file=self.out)";
+    let test = |keys: &str| {
+        let descriptor = descriptor(&[APPLIED], false).replace("[node]\n", &format!("[node]\n{keys}\n"));
+        format!(
+            "{} {STEPS}",
+            printing(&place, fixed_program(), statement, &descriptor)
+        )
+    };
+    let text = place.expect_words(2, &test(""));
+    assert!(text.contains("set terminal = true in [node]"), "{text}");
+    let text = place.expect_words(0, &test("terminal = true"));
+    assert!(text.contains("The nodes agreed in"), "{text}");
+    assert_eq!(place.results()["stepped_rounds"], 8);
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
 fn doctor_reports_each_pattern() {
     let place = Place::new();
     let test = printing(

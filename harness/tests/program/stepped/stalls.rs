@@ -87,6 +87,18 @@ fn soak_the_steps_of_a_crash_pass_after_the_fix_but_not_with_another_protocol() 
     replay(0, &[]);
     replay(2, &[("PREPARE", "SOLICIT")]);
     assert_eq!(place.results()["reason"]["code"], "steps-fit");
+    let remedy = place.results()["advice"][0]["remedy"].to_string();
+    assert!(
+        remedy.contains("correct the messages in the step file"),
+        "{remedy}"
+    );
+    let renamed = changed(
+        std::fs::read_to_string(&steps).unwrap(),
+        &[("PREPARE", "SOLICIT")],
+    );
+    place.write("steps.json", &renamed);
+    replay(0, &[("PREPARE", "SOLICIT")]);
+    assert!(replay(2, &[("PREPARE", "SOLICIT"), EXITS]).contains("exit status 7"));
 }
 
 #[test]

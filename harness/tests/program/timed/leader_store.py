@@ -15,6 +15,9 @@ from pathlib import Path
 
 address, shared, habits = sys.argv[1], Path(sys.argv[2]), sys.argv[3].split(",")
 shared.mkdir(exist_ok=True)
+has_restarted = (shared / address).exists()
+(shared / address).touch()
+serves_from = time.monotonic() + (12 if "slow-recovery" in habits and has_restarted else 0)
 is_leader = threading.Event()
 one_at_a_time = threading.Lock()
 requests = itertools.count()
@@ -44,7 +47,9 @@ def execute(method: str, key: str, body: bytes) -> tuple[int, bytes]:
 def respond(method: str, key: str, body: bytes) -> tuple[int, bytes]:
     if not key.isdigit():
         return 404, b"no such path"
-    if not is_leader.is_set():
+    if time.monotonic() < serves_from:
+        return 307, b""
+    if not is_leader.is_set() and "leaderless" not in habits:
         if "forwards" in habits:
             execute(method, key, body)
         return 307, b""

@@ -124,6 +124,41 @@ fn state_that_survives_the_reset_is_an_error_and_not_a_violation() {
     );
     let text = place.expect(255, &format!("test {path} --nemesis none --client-timeout 20s"));
     assert!(text.contains("keeps state outside {data}"), "{text}");
+    assert!(text.contains("--no-rounds"), "{text}");
+    std::fs::remove_file(place.directory.path().join("decision")).unwrap();
+    let options = "--nemesis none --client-timeout 20s --op-limit 20 --evidence off --no-rounds";
+    let text = place.expect_words(0, &format!("test {path} {options}"));
+    assert!(text.contains("The run had no stepped rounds, because"), "{text}");
+}
+
+#[test]
+#[ignore = "needs several rounds that wait for an election"]
+fn soak_the_advised_failover_time_lets_each_round_wait_for_its_election() {
+    let place = Place::new();
+    // Only the first election is quick.
+    let descriptor = r#"name = "elects"
+        description = "refuses proposals until its election"
+        nodes = 1
+        [node]
+        command = ["sh", "-c", "ln -sfn {data} {dir}/data; echo ready; mkdir {dir}/first || sleep 3; touch {data}/elected; exec sleep 600"]
+        ports = [7000]
+        ready.log = "ready"
+        [workload.decree.propose]
+        command = ["sh", "-c", "cd data; test -e elected || exit 3; ln -s {value} decision; readlink decision"]
+        answers = [{ exit = 0, match = '(\d+)', outcome = "ok" }, { exit = 3, outcome = "fail" }]
+        [workload.decree.read]
+        command = ["sh", "-c", "readlink data/decision"]
+        answers = [{ exit = 0, match = '(\d+)', outcome = "ok" }, { exit = 1, outcome = "ok", empty = true }]"#;
+    let path = place.write("system.toml", descriptor);
+    let test = format!("test {path} --steps off --nemesis none --time-limit 12 --concurrency 4 --seed 1");
+    let text = place.expect_words(2, &test);
+    assert!(
+        text.contains("a higher `failover_ms` in the descriptor"),
+        "{text}"
+    );
+    place.write("system.toml", &format!("failover_ms = 10000\n{descriptor}"));
+    place.expect(0, &test);
+    assert!(decisions(&place.history()).len() > 1);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Wrong descriptors and options. A reader who follows the printed advice literally gets a verdict.
 //!
-//! The slow cases run only if `ADVICE_CASES` is `all`, or a part of their name.
+//! `ADVICE_CASES` selects cases by a part of their name.
 
 use super::{one_line, store};
 use crate::place::{Place, err, out};
@@ -10,6 +10,8 @@ use test_support::{NAMESPACES, PYTHON, require};
 
 /// One mistake can hide another, and a busy machine can add one.
 const RUNS_MAX: usize = 5;
+/// The cases mostly wait.
+const CASES_AT_ONCE: usize = 5;
 const USUAL: &str = "--node-count 1 --nemesis none --time-limit 1 --rate 150 --concurrency 6 --key-count 2 \
                      --recovery-time 0.2s --client-timeout 5s --seed 1";
 
@@ -52,18 +54,18 @@ const SERVED_BY: (&str, &str) = (
     "[workload.register]\n",
     "[workload.register]\nserved_by = 'primary'\n",
 );
+const SLOW_PROBE: (&str, &str) = (
+    "[workload.register]\n",
+    "[node.primary]\ncommand = ['sleep', '0.2']\ntimeout_ms = 100\n[workload.register]\n",
+);
 
 #[rustfmt::skip]
-const QUICK: &[Case] = &[
+const CASES: &[Case] = &[
     case("unmatched refusals", "refuses-half", &[], "", "got status 307, which no rule matches"),
     case("no rule for an empty key", "", &[(EMPTY_RULE, "")], "--read-share 0.8 --ops-per-key 4", "empty = true"),
     case("wrong status of success", "", &[(r#"200, outcome = "ok" }"#, r#"201, outcome = "ok" }"#)], "", "got status 200"),
     case("timeout below the latency", "slow", &[], "--client-timeout 100ms", "--client-timeout 2s"),
     case("one client", "", &[], "--concurrency 1", "--concurrency 4"),
-];
-
-#[rustfmt::skip]
-const SLOW: &[Case] = &[
     case("wrong pointer", "", &[("/value", "/vlaue")], "", "harness doctor"),
     case("wrong port", "", &[("{ip}:7000", "{ip}:7001")], "", "harness doctor"),
     case("overload", "serial", &[], "--concurrency 150 --rate 5000 --client-timeout 1s --time-limit 5", "a second succeeded"),
@@ -74,6 +76,8 @@ const SLOW: &[Case] = &[
     case("low rate", "", &[], "--rate 0.5 --time-limit 2", "--rate"),
     case("few operations", "", &[], "--op-limit 5 --nemesis pause,kill,terminate --time-limit 5", "--op-limit"),
     case("refusals declared unknown", "refuses-half", &[REDIRECTS_INFO], "", "status 307"),
+    case("slow recovery", "leaderless,slow-recovery", &[REDIRECTS_FAIL], "--node-count 3 --nemesis kill:one --nemesis-interval fixed:2s --time-limit 5", "--recovery-time 10s"),
+    case("slow probe", "", &[SLOW_PROBE], "--nemesis pause:primary --time-limit 5", "a higher `timeout_ms` of [node.primary]"),
 ];
 
 /// The options of a run. Later values replace earlier ones.
@@ -137,6 +141,9 @@ fn edit(mut descriptor: String, printed: &str) -> String {
     ) {
         descriptor = descriptor.replace(&found[0], &found[1]);
     }
+    if printed.contains("What helps: a higher `timeout_ms` of [node.primary]") {
+        descriptor = descriptor.replace("timeout_ms = 100", "timeout_ms = 5000");
+    }
     if printed.contains("What helps: the outcome fail for this error") {
         descriptor = descriptor.replace("\"info\"", "\"fail\"");
     }
@@ -188,15 +195,10 @@ fn follow(case: &Case) {
 #[ignore = "needs namespaces, Python"]
 fn soak_following_the_advice_leads_to_a_verdict() {
     require(&[NAMESPACES, PYTHON]);
-    let all = || QUICK.iter().chain(SLOW);
-    let cases: Vec<&Case> = match std::env::var("ADVICE_CASES").as_deref() {
-        Err(_) => QUICK.iter().collect(),
-        Ok("all") => all().collect(),
-        Ok(part) => all().filter(|case| case.name.contains(part)).collect(),
-    };
+    let part = std::env::var("ADVICE_CASES").unwrap_or_default();
+    let cases = Vec::from_iter(CASES.iter().filter(|case| case.name.contains(&part)));
     assert!(!cases.is_empty());
-    // The cases mostly wait.
-    for cases in cases.chunks(QUICK.len()) {
+    for cases in cases.chunks(CASES_AT_ONCE) {
         std::thread::scope(|scope| {
             for case in cases {
                 scope.spawn(|| follow(case));
