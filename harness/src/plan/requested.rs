@@ -21,14 +21,14 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
     // The system and its nodes.
     let mut system = systems::for_run(&config)?;
     let placement = placement::choose(&mut config, &mut system, backend)?;
-    let script = schedule::script(&config, &system)?;
-    if let Some(script) = &script {
-        if !system.has_fixed_nodes() && config.node_names()? != script.nodes {
-            config.set_default_nodes(&script.nodes, false);
+    let step_file = schedule::step_file(&config, &system)?;
+    if let Some(step_file) = &step_file {
+        if !system.has_fixed_nodes() && config.node_names()? != step_file.nodes {
+            config.set_default_nodes(&step_file.nodes, false);
         }
-        config.workload = config.workload.take().or_else(|| script.workload.clone());
+        config.workload = config.workload.take().or_else(|| step_file.workload.clone());
         let path = config.schedule.clone().unwrap_or_default();
-        script
+        step_file
             .check_nodes(&config.node_names()?)
             .with_context(|| format!("--schedule {}", path.display()))?;
     }
@@ -64,7 +64,7 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         mode,
         system: &system,
         nodes: &nodes,
-        script,
+        step_file,
     };
     let stepping = choose_stepping(&mut config, inputs)?;
     let (unstepped, stepping) = (stepping.as_ref().err().cloned(), stepping.ok());

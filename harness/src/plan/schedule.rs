@@ -13,7 +13,7 @@ use nemesis::{FailoverTime, Interval, Outage, Package, Request, Schedule, Shape}
 use results::RunDir;
 use std::path::Path;
 use std::time::Duration;
-use steps::Script;
+use steps::StepFile;
 
 /// The default failover time of systems with a primary, if the descriptor has no `failover_ms`.
 const FAILOVER_DEFAULT: Duration = Duration::from_secs(4);
@@ -115,7 +115,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
 }
 
 /// The content of `--schedule`, if it is a step file and not a schedule of timed faults.
-pub fn script(config: &RunConfig, system: &System) -> Result<Option<Script>> {
+pub fn step_file(config: &RunConfig, system: &System) -> Result<Option<StepFile>> {
     let Some(path) = &config.schedule else {
         return Ok(None);
     };
@@ -126,18 +126,18 @@ pub fn script(config: &RunConfig, system: &System) -> Result<Option<Script>> {
     if position("\"steps\"").min(position("\"do\"")) >= position("\"faults\"") {
         return Ok(None);
     }
-    let script = Script::from_json(&text).with_context(option)?;
-    if script.nodes.len() > descriptor::NODES_MAX {
+    let step_file = StepFile::from_json(&text).with_context(option)?;
+    if step_file.nodes.len() > descriptor::NODES_MAX {
         bail!(
             "{}: \"nodes\" has more than {} names",
             option(),
             descriptor::NODES_MAX
         );
     }
-    for name in &script.nodes {
+    for name in &step_file.nodes {
         descriptor::check_node_name(name).with_context(option)?;
     }
-    Ok(Some(script))
+    Ok(Some(step_file))
 }
 
 /// The kinds of fault that target only one role, with the nodes of that role.

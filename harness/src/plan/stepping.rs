@@ -19,7 +19,7 @@ use checker::{Consistency, Model};
 use cluster::{Capabilities, Need};
 use descriptor::System;
 use std::time::Duration;
-use steps::{KEYS_PER_ROUND, Script};
+use steps::{KEYS_PER_ROUND, StepFile};
 
 /// The least time that timed rounds keep by default, and that the main phase of a system with keys keeps.
 const TIMED_ROUNDS_MIN: Duration = Duration::from_secs(5);
@@ -41,7 +41,7 @@ pub struct Stepping {
     /// The function that proposes or writes a value.
     pub update: &'static str,
     /// Whether the system is a store with many keys, and not a decree.
-    pub is_store: bool,
+    pub has_keys: bool,
     /// The key of the first round. The main phase uses smaller keys.
     first_key: u64,
     /// Whether the run fails if the nodes cannot be stepped.
@@ -57,7 +57,7 @@ pub enum Task {
     /// Search for a violation for this long.
     Search(Duration),
     /// Play the round of a step file.
-    Replay(Script),
+    Replay(StepFile),
 }
 
 /// The inputs that determine the stepped rounds, besides the configuration.
@@ -68,7 +68,7 @@ pub struct Inputs<'a> {
     pub system: &'a System,
     pub nodes: &'a [String],
     /// The content of `--schedule`, if it is a step file.
-    pub script: Option<Script>,
+    pub step_file: Option<StepFile>,
 }
 
 impl Stepping {
@@ -79,7 +79,7 @@ impl Stepping {
     pub fn new(config: &RunConfig, inputs: Inputs<'_>) -> Result<Result<Stepping, Unstepped>> {
         let (update, obstacle) = (update_function(inputs.chosen), obstacle(&inputs));
         let exception = exception(config, &inputs);
-        let is_store = inputs.chosen.kind.model != Model::Decree;
+        let has_keys = inputs.chosen.kind.model != Model::Decree;
         let limit = config.time_limit;
         let main_phase_min = MAIN_PHASE_MIN.max(super::schedule::main_phase_min(config, inputs.system));
         let timed_min = if inputs.mode == Mode::Rounds {
@@ -90,8 +90,8 @@ impl Stepping {
         let usual_time = (limit * 2 / 3).min(limit.saturating_sub(timed_min));
         let usual_time = Duration::from_secs(usual_time.as_secs());
         let has_time = usual_time >= SEARCH_TIME_MIN;
-        let task = match (inputs.script, config.steps) {
-            (Some(script), _) => Task::Replay(script),
+        let task = match (inputs.step_file, config.steps) {
+            (Some(step_file), _) => Task::Replay(step_file),
             (None, StepsChoice::On | StepsChoice::Only) if config.schedule.is_some() => {
                 bail!("--schedule has timed faults, which exclude --steps; omit one of them")
             }
@@ -111,30 +111,30 @@ impl Stepping {
         if let Some(obstacle) = obstacle {
             bail!("stepped rounds need {obstacle} (`harness docs stepped-rounds`)");
         }
-        if let Task::Replay(script) = &task {
-            script.check_demands(|demand| demands::problem(inputs.system, inputs.chosen, &demand))?;
+        if let Task::Replay(step_file) = &task {
+            step_file.check_demands(|demand| demands::problem(inputs.system, inputs.chosen, &demand))?;
         }
         Ok(Ok(Stepping {
             is_whole_run: matches!(task, Task::Replay(_)) || config.steps == StepsChoice::Only,
             is_requested: matches!(task, Task::Replay(_)) || config.steps != StepsChoice::Auto,
             first_key: match &task {
                 // Messages may contain the key.
-                Task::Replay(script) if script.key() > 0 => script.key().min(KEY_MAX),
+                Task::Replay(step_file) if step_file.key() > 0 => step_file.key().min(KEY_MAX),
                 _ if inputs.mode == Mode::Rounds => KEY_BASE_OF_ROUNDS + 1,
-                _ if is_store => key_base(config),
+                _ if has_keys => key_base(config),
                 _ => key_base(config) + 1,
             },
-            further_faults: additions::further_faults(config, &task, is_store),
+            further_faults: additions::further_faults(config, &task, has_keys),
             task,
             update,
-            is_store,
+            has_keys,
             may_duplicate: options::has_packet_fault(config, "duplicate"),
         }))
     }
 
     /// The key of a round. Rounds are numbered from 1.
     pub fn key(&self, round: u64) -> u64 {
-        self.first_key + (round - 1) * if self.is_store { KEYS_PER_ROUND } else { 1 }
+        self.first_key + (round - 1) * if self.has_keys { KEYS_PER_ROUND } else { 1 }
     }
 
     /// The round that has this [key](Self::key).
@@ -153,7 +153,7 @@ impl Stepping {
     /// The reason why machines or a network cannot run these rounds.
     pub fn obstacle(&self, capabilities: &dyn Capabilities) -> Option<String> {
         let mut needs = vec![Need::HeldMessages, Need::Reset, Need::VirtualTime];
-        let needs_disks = matches!(&self.task, Task::Replay(script) if script.cuts_power());
+        let needs_disks = matches!(&self.task, Task::Replay(step_file) if step_file.cuts_power());
         needs.extend(needs_disks.then_some(Need::Disk));
         needs.into_iter().find_map(|need| capabilities.obstacle(need))
     }
@@ -162,7 +162,7 @@ impl Stepping {
     pub fn cuts_power(&self, config: &RunConfig) -> bool {
         match &self.task {
             Task::Search(_) => may_cut_power(config),
-            Task::Replay(script) => script.cuts_power(),
+            Task::Replay(step_file) => step_file.cuts_power(),
         }
     }
 }

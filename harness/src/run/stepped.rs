@@ -133,7 +133,7 @@ impl SteppedRounds<'_> {
         // 2. Search on all clusters, and confirm each finding on the first cluster. Or follow a step file.
         let played = match &self.stepping.task {
             Task::Search(_) => self.search(&mut stepper, &mut workers),
-            Task::Replay(script) => match self.replay(&mut stepper, script) {
+            Task::Replay(step_file) => match self.replay(&mut stepper, step_file) {
                 Ok(found) => Played {
                     found,
                     ..Played::default()
@@ -208,7 +208,7 @@ impl SteppedRounds<'_> {
             ..hunt.search.report()
         };
         let shortfall = match report.sufficiency() {
-            Sufficiency::Starting(_) if !self.stepping.is_store => None,
+            Sufficiency::Starting(_) if !self.stepping.has_keys => None,
             sufficiency => sufficiency.shortfall(),
         };
         let has_stopped = is_whole_run || *self.stop.borrow() || hunt.obstacle.is_some();

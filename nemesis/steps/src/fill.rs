@@ -1,6 +1,6 @@
 //! Fills the log: many writes in one step, so that the nodes take snapshots and a silent node falls behind.
 //!
-//! The writes and their messages are ordinary steps, which are then *folded* into one. So a script, shrinking and a
+//! The writes and their messages are ordinary steps, which are then *folded* into one. So a step file, shrinking and a
 //! story each handle one step in place of hundreds.
 
 use std::ops::Range;

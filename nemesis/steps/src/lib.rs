@@ -2,7 +2,7 @@
 //! at a time.
 //!
 //! This crate decides and records what happens, and does no I/O. A [`Stepper`] performs the steps on real nodes.
-//! [`Search`] looks for a [`Finding`], [`shrink()`] makes its round small, and a [`Script`] stores its steps for
+//! [`Search`] looks for a [`Finding`], [`shrink()`] makes its round small, and a [`StepFile`] stores its steps for
 //! [`replay()`]. [`examine`] names the step that broke the protocol.
 //!
 //! Read next: `action` for the kinds of step, `trace` for the record of a round, `stepper` for the interface to the nodes, then `search` and
@@ -22,9 +22,9 @@ mod recovery;
 mod reigns;
 mod replay;
 mod saves;
-mod script;
 mod search;
 mod shrink;
+mod step_file;
 mod stepper;
 mod trace;
 
@@ -38,7 +38,6 @@ pub use recovery::Recovery;
 pub use reigns::{Certainty, Reign, reigns};
 pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay, replay_with_longer_waits};
 pub use saves::{Save, Saver, Saves, SeenCall};
-pub use script::{Demand, Script, ScriptError};
 pub use search::{
     Addition, Coverage, Depth, Gap, NextSearch, PartyMove, RuleRounds, RuleTotals, Sequence, Sufficiency,
 };
@@ -47,6 +46,7 @@ pub use shrink::{
     Clusters, FewerSteps, TrialResult, anomalies, repeat, repeat_quickly, shrink, shrink_and_report,
     test_anomalies,
 };
+pub use step_file::{Demand, StepFile, StepFileError};
 pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{
     Anomaly, Call, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome, Step, Trace,

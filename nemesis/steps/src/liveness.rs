@@ -143,7 +143,7 @@ pub(crate) fn check(
     if nodes.iter().any(|&node| stepper.has_given_up(node)) {
         return Ok(Service::Undecided(GAVE_UP));
     }
-    // A script may lack the steps that had made a node a member again.
+    // A step file may lack the steps that had made a node a member again.
     if !has_enough_members(stepper, nodes) {
         return Ok(Service::Undecided(
             "its nodes are no majority of the members that the cluster may have",

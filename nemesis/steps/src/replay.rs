@@ -1,10 +1,10 @@
-//! Follows a script as far as the nodes allow, and notes where the execution differs from it.
+//! Follows a step file as far as the nodes allow, and notes where the execution differs from it.
 //!
-//! A replay is literal first: on the recorded program, a recorded script gives the recorded trace. Only after a mismatch
+//! A replay is literal first: on the recorded program, a recorded step file gives the recorded trace. Only after a mismatch
 //! does the replay *adapt*, with a further wait or a similar message, and each adaptation counts as a difference.
 //!
 //! `matching` finds the message that a step means, `waits` adds waits, `difference` has the wording, and `fit` decides
-//! whether the script still tests anything.
+//! whether the step file still tests anything.
 
 mod difference;
 mod fit;
@@ -15,7 +15,7 @@ pub use difference::Difference;
 pub use fit::{MISFIT_NOTE, UNRELIABLE_NOTE};
 
 use crate::liveness::{self, KnownSymptoms, Rigour, Service};
-use crate::script::{Pattern, Script, Task};
+use crate::step_file::{Pattern, StepFile, Task};
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Fate, Outcome};
 use difference::Kind;
@@ -32,12 +32,12 @@ pub struct Replayed {
     has_stable_tags: Option<bool>,
     /// Whether a wait without a recorded time may have ended early, so that [`replay_with_longer_waits`] would differ.
     pub may_need_longer_waits: bool,
-    /// For each step of the trace, the position of the script's step that it was performed for.
+    /// For each step of the trace, the position of the step file's step that it was performed for.
     pub(crate) origins: Vec<usize>,
 }
 
 impl Replayed {
-    /// `None` if exactly the script's steps have happened, with the recorded times, kinds of message and results.
+    /// `None` if exactly the step file's steps have happened, with the recorded times, kinds of message and results.
     pub fn first_difference(&self) -> Option<&Difference> {
         self.differences.first()
     }
@@ -47,9 +47,9 @@ impl Replayed {
         self.differences.iter().find(|it| !it.kind.is_adaptation())
     }
 
-    /// Whether the replay has got as far as the last step of the script.
-    pub fn has_reached_end(&self, script: &Script) -> bool {
-        self.origins.last().map_or(0, |last| last + 1) >= script.step_count()
+    /// Whether the replay has got as far as the last step of the step file.
+    pub fn has_reached_end(&self, file: &StepFile) -> bool {
+        self.origins.last().map_or(0, |last| last + 1) >= file.step_count()
     }
 
     /// Whether each step has found exactly the message that it describes, and has had its results.
@@ -73,40 +73,40 @@ impl Replayed {
     }
 }
 
-/// Begins a round and follows the script, until the script ends or the trace has a finding. Skips the steps that
+/// Begins a round and follows the step file, until the step file ends or the trace has a finding. Skips the steps that
 /// are impossible.
-pub fn replay(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
-    Replay::new(script, stepper).follow()
+pub fn replay(file: &StepFile, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
+    Replay::new(file, stepper).follow()
 }
 
 /// Like [`replay`], but continues each wait without a recorded time that a heartbeat may have ended early.
-pub fn replay_with_longer_waits(script: &Script, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
+pub fn replay_with_longer_waits(file: &StepFile, stepper: &mut impl Stepper) -> Result<Replayed, Stopped> {
     let replay = Replay {
         extends_waits: true,
-        ..Replay::new(script, stepper)
+        ..Replay::new(file, stepper)
     };
     replay.follow()
 }
 
-/// Replays a recorded script in which some steps of the `changed` nodes have been removed. A stall is not confirmed.
+/// Replays a recorded step file in which some steps of the `changed` nodes have been removed. A stall is not confirmed.
 pub(crate) fn replay_changed(
-    script: &Script,
+    file: &StepFile,
     changed: &[usize],
     stepper: &mut impl Stepper,
 ) -> Result<Replayed, Stopped> {
     let replay = Replay {
         changed,
         rigour: Rigour::QUICK,
-        ..Replay::new(script, stepper)
+        ..Replay::new(file, stepper)
     };
     replay.follow()
 }
 
 struct Replay<'a> {
-    script: &'a Script,
+    file: &'a StepFile,
     changed: &'a [usize],
     stepper: &'a mut dyn Stepper,
-    /// The position of the current step in the script.
+    /// The position of the current step in the step file.
     position: usize,
     rigour: Rigour,
     extends_waits: bool,
@@ -114,9 +114,9 @@ struct Replay<'a> {
 }
 
 impl<'a> Replay<'a> {
-    fn new(script: &'a Script, stepper: &'a mut dyn Stepper) -> Self {
+    fn new(file: &'a StepFile, stepper: &'a mut dyn Stepper) -> Self {
         Replay {
-            script,
+            file,
             changed: &[],
             stepper,
             position: 0,
@@ -127,12 +127,12 @@ impl<'a> Replay<'a> {
     }
 
     fn follow(mut self) -> Result<Replayed, Stopped> {
-        if self.script.holds_saves() {
+        if self.file.holds_saves() {
             self.stepper.begin_round_with_saves()?;
         } else {
             self.stepper.begin_round()?;
         }
-        while self.position < self.script.steps.len() {
+        while self.position < self.file.steps.len() {
             if self.stepper.trace().has_finding() {
                 self.note(Kind::NotReached);
                 break;
@@ -148,7 +148,7 @@ impl<'a> Replay<'a> {
     }
 
     fn follow_step(&mut self) -> Result<(), Stopped> {
-        let (step, names) = (&self.script.steps[self.position], &self.stepper.trace().nodes);
+        let (step, names) = (&self.file.steps[self.position], &self.stepper.trace().nodes);
         if let Some(name) = step.nodes().into_iter().find(|name| !names.contains(name)) {
             self.note(Kind::UnknownNode(name.clone()));
             return Ok(());
@@ -215,7 +215,7 @@ impl<'a> Replay<'a> {
     fn check_liveness(&mut self, nodes: &[usize], span_ms: u64, converges: bool) -> Result<(), Stopped> {
         // The messages of a read would get in the way of further steps.
         let rigour = Rigour {
-            needs_read: converges || self.position + 1 == self.script.steps.len(),
+            needs_read: converges || self.position + 1 == self.file.steps.len(),
             converges,
             ..self.rigour
         };
@@ -241,7 +241,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Attributes the new steps of the trace to the current step of the script.
+    /// Attributes the new steps of the trace to the current step of the step file.
     fn note_origins(&mut self) {
         self.replayed
             .origins
@@ -274,10 +274,10 @@ impl<'a> Replay<'a> {
             // A step that was written by hand may give only a part of the text.
             let may_be_part = pattern.sent_in.is_none() || pattern.before_compressed_body().is_some();
             let is_part = may_be_part && content.includes(&expected) || content.is_quoted_by(&expected);
-            let keys = (self.script.key, trace.key);
+            let keys = (self.file.key, trace.key);
             !is_part
                 && (self.has_other_tag(&content, &expected)
-                    || expected.differs_from(&content, &self.script.values(), keys))
+                    || expected.differs_from(&content, &self.file.values(), keys))
         });
         self.note_substitution(&message, pattern);
         if differs && has_waited {
@@ -310,9 +310,9 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    /// Notes how the steps of the trace from index `first` on differ from the one step of the script.
+    /// Notes how the steps of the trace from index `first` on differ from the one step of the step file.
     fn check_steps(&mut self, first: usize) {
-        let (step, trace) = (&self.script.steps[self.position], self.stepper.trace());
+        let (step, trace) = (&self.file.steps[self.position], self.stepper.trace());
         let performed = &trace.steps[first..];
         let is_added = |action: &&Action| match (action, step.action()) {
             (Action::Wait { .. }, Some(Action::Wait { .. })) => false,
@@ -345,7 +345,7 @@ impl<'a> Replay<'a> {
     }
 
     fn check_results(&mut self) {
-        for (start, expected) in &self.script.steps[self.position].returns {
+        for (start, expected) in &self.file.steps[self.position].returns {
             let trace = self.stepper.trace();
             let Some(call) = trace
                 .calls
@@ -364,16 +364,16 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// The number of the script's step for which a step of the trace was performed.
+    /// The number of the step file's step for which a step of the trace was performed.
     fn number_of(&self, step: usize) -> Option<usize> {
         self.replayed
             .origins
             .get(step)
-            .map(|&position| self.script.steps[position].number)
+            .map(|&position| self.file.steps[position].number)
     }
 
     fn note(&mut self, kind: Kind) {
-        let step = self.script.steps[self.position].number;
+        let step = self.file.steps[self.position].number;
         self.replayed.differences.push(Difference { step, kind });
     }
 }

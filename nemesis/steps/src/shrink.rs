@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::liveness::has_same_symptoms;
 use crate::replay::{replay, replay_changed};
-use crate::script::Script;
+use crate::step_file::StepFile;
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Crash, Trace, WholeTrace};
 use cuts::{Cut, Kind};
@@ -68,9 +68,9 @@ impl FewerSteps {
         let origins = if original.has_keys() && !self.cuts.is_empty() {
             cut_round::play(original, &self.cuts, stepper)?
         } else {
-            let script = apply(&self.cuts, original);
-            let replayed = replay_changed(&script, &changed_nodes(&self.cuts, original), stepper)?;
-            Vec::from_iter(replayed.origins.iter().map(|&it| script.steps[it].number - 1))
+            let file = apply(&self.cuts, original);
+            let replayed = replay_changed(&file, &changed_nodes(&self.cuts, original), stepper)?;
+            Vec::from_iter(replayed.origins.iter().map(|&it| file.steps[it].number - 1))
         };
         let trace = stepper.trace();
         let is_success = trace.repeats(original)
@@ -130,13 +130,13 @@ pub fn shrink_and_report(trace: &Trace, clusters: &mut impl Clusters, report: im
 /// Replays a round as its step file would, with the whole liveness check. `None` if the finding does not recur, or the
 /// stepper has stopped.
 pub fn repeat(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace> {
-    replay(&Script::from_trace(trace), stepper).ok()?;
+    replay(&StepFile::from_trace(trace), stepper).ok()?;
     stepper.trace().repeats(trace).then(|| stepper.trace().clone())
 }
 
 /// Like [`repeat`], but does not confirm a stall.
 pub fn repeat_quickly(trace: &Trace, stepper: &mut impl Stepper) -> Option<Trace> {
-    replay_changed(&Script::from_trace(trace), &[], stepper).ok()?;
+    replay_changed(&StepFile::from_trace(trace), &[], stepper).ok()?;
     stepper.trace().repeats(trace).then(|| stepper.trace().clone())
 }
 
@@ -162,12 +162,12 @@ fn confirm(best: Trace, larger: Vec<Trace>, clusters: &mut impl Clusters) -> Tra
     best
 }
 
-/// The script of a decree's try.
-fn apply(cuts: &[Cut], trace: &Trace) -> Script {
-    let mut script = Script::from_trace(trace);
+/// The step file of a decree's try.
+fn apply(cuts: &[Cut], trace: &Trace) -> StepFile {
+    let mut file = StepFile::from_trace(trace);
     let mut removed = Vec::new();
     for cut in cuts {
-        let step = &mut script.steps[cut.subject];
+        let step = &mut file.steps[cut.subject];
         // A delivery stays when its restart is cut.
         let softens = cut.kind == Kind::Soften || cut.kind == Kind::Restart && step.pattern().is_some();
         if softens {
@@ -180,16 +180,19 @@ fn apply(cuts: &[Cut], trace: &Trace) -> Script {
                 .filter(|&step| !softens || step != cut.subject),
         );
     }
-    script.steps.retain(|step| !removed.contains(&(step.number - 1)));
-    script
+    file.steps.retain(|step| !removed.contains(&(step.number - 1)));
+    file
 }
 
 /// The nodes that notice the cuts directly.
 fn changed_nodes(cuts: &[Cut], trace: &Trace) -> Vec<usize> {
-    let nodes = |&step: &usize| match trace.steps[step].action {
-        Action::Drop { message } => [trace.messages[message].from, trace.messages[message].to],
-        Action::Duplicate { message } => [trace.messages[message].to; 2],
-        _ => [trace.actor(step).expect("in all other steps, a node acts"); 2],
+    let nodes = |&step: &usize| {
+        let action = &trace.steps[step].action;
+        let message = action.message().map(|index| &trace.messages[index]);
+        let sender = message.filter(|_| matches!(action, Action::Drop { .. }));
+        [action.node(), sender.map(|it| it.from), message.map(|it| it.to)]
+            .into_iter()
+            .flatten()
     };
     cuts.iter().flat_map(|cut| &cut.steps).flat_map(nodes).collect()
 }

@@ -16,7 +16,7 @@ use results::{Results, RunDir, RunInfo, Store};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use steps::Script;
+use steps::StepFile;
 
 /// The smallest case that `harness shrink` has found for a run.
 pub struct Smallest {
@@ -78,7 +78,7 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     };
     let about = schedule
         .as_ref()
-        .and_then(|(_, text)| Script::from_json(text).ok()?.about);
+        .and_then(|(_, text)| StepFile::from_json(text).ok()?.about);
     if let Some(index) = argv.iter().position(|word| word == "--schedule")
         && let Some((name, text)) = schedule
     {

@@ -12,10 +12,10 @@ const SIZE_PLACEHOLDERS: [&str; 3] = ["{count}", "{peers", "{others"];
 
 /// The faults that some rule needs, except for kinds whose forms the user has chosen. Only the rules of a decree need disks,
 /// which take a probe.
-pub(super) fn further_faults(config: &RunConfig, task: &Task, is_store: bool) -> Vec<&'static str> {
+pub(super) fn further_faults(config: &RunConfig, task: &Task, has_keys: bool) -> Vec<&'static str> {
     let mut faults = match task {
         Task::Replay(_) => Vec::new(),
-        Task::Search(_) if is_store => vec!["kill", "member", "packet"],
+        Task::Search(_) if has_keys => vec!["kill", "member", "packet"],
         Task::Search(_) => vec!["kill", "disk", "packet"],
     };
     faults.retain(|fault| !config.nemesis.is_all() && !has_fault(config, fault));

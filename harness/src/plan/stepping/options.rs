@@ -8,13 +8,13 @@ use crate::plan::workload::{Argument, PlannedOperation, numbered};
 use anyhow::{Result, bail};
 use descriptor::NodeInfo;
 use nemesis::{Package, Target};
-use steps::{Quorums, RequestKind, Store};
+use steps::{Quorums, RequestKind, Store as KeyValueStore};
 
 /// The numbers of the operations of an own workload that the search uses as its updates.
 const OWN_UPDATES: std::ops::Range<u64> = 105..305;
 
 /// The operations of a store. Starts the model program, if there is one.
-fn store(plan: &Plan) -> Result<Store> {
+fn store(plan: &Plan) -> Result<KeyValueStore> {
     if !model_program::is_custom(plan.kind.model) {
         let has_cas = plan
             .kind
@@ -22,7 +22,7 @@ fn store(plan: &Plan) -> Result<Store> {
             .iter()
             .chain(plan.kind.optional)
             .any(|name| *name == "cas");
-        return Ok(Store::Registers {
+        return Ok(KeyValueStore::Registers {
             has_cas: has_cas && plan.operations.has("cas"),
         });
     }
@@ -34,7 +34,7 @@ fn store(plan: &Plan) -> Result<Store> {
     };
     let updates = Vec::from_iter(OWN_UPDATES.filter_map(|number| request(plan.workload.update(number)?)));
     match plan.workload.read_only(1).and_then(request) {
-        Some(read) if !updates.is_empty() => Ok(Store::Objects { read, updates }),
+        Some(read) if !updates.is_empty() => Ok(KeyValueStore::Objects { read, updates }),
         Some(_) => bail!("the workload has only reads"),
         None => bail!("the model does not name a function in `read_only` (`harness docs own-model`)"),
     }
@@ -126,9 +126,9 @@ fn quorums(plan: &Plan, learners: &[usize]) -> Option<Quorums> {
 /// If an own workload lacks a read or an update.
 pub fn search_options(plan: &Plan, stepping: &Stepping) -> Result<steps::Options> {
     let (config, layout) = (&plan.config, &plan.layout);
-    let store = stepping.is_store.then(|| store(plan)).transpose()?;
+    let store = stepping.has_keys.then(|| store(plan)).transpose()?;
     let (read, update) = match &store {
-        Some(Store::Objects { read, updates }) => (read.0.as_str(), updates[0].0.as_str()),
+        Some(KeyValueStore::Objects { read, updates }) => (read.0.as_str(), updates[0].0.as_str()),
         _ => ("read", stepping.update),
     };
     let indexes = |is_selected: &dyn Fn(&NodeInfo) -> bool| -> Vec<usize> {

@@ -240,7 +240,7 @@ mod tests {
                 count.map_or_else(|| usual_nodes(scenario), |(_, count)| count.parse().unwrap());
             let nodes: Vec<String> = (1..=count).map(|number| format!("n{number}")).collect();
             if serde_json::from_str::<Value>(scenario.text).unwrap()["steps"].is_array() {
-                let checked = steps::Script::from_json(scenario.text).and_then(|it| it.check_nodes(&nodes));
+                let checked = steps::StepFile::from_json(scenario.text).and_then(|it| it.check_nodes(&nodes));
                 assert_eq!(checked, Ok(()), "{name}");
             } else {
                 let schedule = Schedule::from_json(scenario.text, &nodes, Duration::from_secs(10))

@@ -11,7 +11,7 @@ use std::time::Duration;
 /// The time by which a liveness check or the last round of a decree may exceed the limit, because half of either proves nothing.
 const LAST_ROUND_TIME: Duration = Duration::from_secs(10);
 /// The time by which a run with only stepped rounds may exceed its limit, to reach enough plans for a verdict.
-const FIRST_PLANS_OVERTIME: Duration = Duration::from_secs(40);
+const SEARCH_PLANS_OVERTIME: Duration = Duration::from_secs(40);
 /// The same in any run whose rounds each build the program.
 const REBUILD_OVERTIME: Duration = Duration::from_secs(120);
 /// With `--fail-fast`, the search looks for a wrong answer for this long after a stall or a crash.
@@ -84,8 +84,8 @@ pub struct Budget {
     /// The value of `--shrink-budget`.
     shrink: Option<Duration>,
     last_round: Duration,
-    first_plans: Duration,
-    first_plans_with_builds: Duration,
+    search_plans: Duration,
+    search_plans_with_builds: Duration,
     /// The longest search after a stall or a crash.
     after_finding: Option<Duration>,
 }
@@ -108,17 +108,17 @@ impl Budget {
         Budget {
             search: stepping.time(),
             shrink: config.shrink_time(),
-            last_round: if stepping.is_store {
+            last_round: if stepping.has_keys {
                 Duration::ZERO
             } else {
                 LAST_ROUND_TIME
             },
-            first_plans: if stepping.is_whole_run {
-                FIRST_PLANS_OVERTIME
+            search_plans: if stepping.is_whole_run {
+                SEARCH_PLANS_OVERTIME
             } else {
                 Duration::ZERO
             },
-            first_plans_with_builds: REBUILD_OVERTIME,
+            search_plans_with_builds: REBUILD_OVERTIME,
             after_finding: config.fail_fast.then_some(FAIL_FAST_TIME),
         }
     }
@@ -128,8 +128,8 @@ impl Budget {
             search: TRIAL_TIME_MAX,
             shrink: None,
             last_round: Duration::ZERO,
-            first_plans: Duration::ZERO,
-            first_plans_with_builds: Duration::ZERO,
+            search_plans: Duration::ZERO,
+            search_plans_with_builds: Duration::ZERO,
             after_finding: Some(Duration::ZERO),
         }
     }
@@ -183,8 +183,8 @@ impl Budget {
     fn plans_overtime(&self, state: SearchState) -> Duration {
         match (state.needs_rounds, state.rebuilds) {
             (false, _) => Duration::ZERO,
-            (true, false) => self.first_plans,
-            (true, true) => self.first_plans_with_builds,
+            (true, false) => self.search_plans,
+            (true, true) => self.search_plans_with_builds,
         }
     }
 
@@ -290,8 +290,8 @@ mod tests {
         search: HOUR,
         shrink: None,
         last_round: LAST_ROUND_TIME,
-        first_plans: FIRST_PLANS_OVERTIME,
-        first_plans_with_builds: REBUILD_OVERTIME,
+        search_plans: SEARCH_PLANS_OVERTIME,
+        search_plans_with_builds: REBUILD_OVERTIME,
         after_finding: None,
     };
 
@@ -317,7 +317,7 @@ mod tests {
             needs_rounds: true,
             ..SearchState::default()
         };
-        assert_eq!(BUDGET.last_round(short), HOUR + FIRST_PLANS_OVERTIME);
+        assert_eq!(BUDGET.last_round(short), HOUR + SEARCH_PLANS_OVERTIME);
         let building = SearchState {
             rebuilds: true,
             ..short

@@ -9,7 +9,7 @@ use evidence::exceptions::{Exception, ExceptionStep};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
-use steps::{Script, Trace};
+use steps::{StepFile, Trace};
 
 /// So many rounds of a cluster get an extra liveness check for one exception. A program that logs an exception in every
 /// round must leave time for the search.
@@ -67,9 +67,9 @@ impl Exceptions {
             }
             let file = (is_due && !trace.steps.is_empty()).then(|| file_name(&exception.signature));
             if let Some(file) = &file {
-                let mut script = Script::from_trace(trace);
-                script.workload.clone_from(&plan.config.workload);
-                self.step_files.push((file.clone(), script.to_json()));
+                let mut step_file = StepFile::from_trace(trace);
+                step_file.workload.clone_from(&plan.config.workload);
+                self.step_files.push((file.clone(), step_file.to_json()));
             }
             let number = trace.steps.len();
             self.printed.push(Exception {

@@ -12,8 +12,8 @@ use results::text::counted;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 use steps::{
-    Conditions, Finding, MISFIT_NOTE, Reliability, Replayed, Script, Stepper, Timing, Trace, UNRELIABLE_NOTE,
-    WholeTrace, conclude,
+    Conditions, Finding, MISFIT_NOTE, Reliability, Replayed, StepFile, Stepper, Timing, Trace,
+    UNRELIABLE_NOTE, WholeTrace, conclude,
 };
 
 /// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
@@ -45,22 +45,26 @@ enum Tried {
 
 impl SteppedRounds<'_> {
     /// Returns the round with a finding. Without a finding, stores the round that has followed the file furthest.
-    pub(super) fn replay(&self, stepper: &mut ClusterStepper<'_>, script: &Script) -> Stepped<Option<Found>> {
+    pub(super) fn replay(
+        &self,
+        stepper: &mut ClusterStepper<'_>,
+        step_file: &StepFile,
+    ) -> Stepped<Option<Found>> {
         self.progress.phase("steps", None);
         // The recording run has already told such a value from old state, which a repetition of the same steps cannot do.
         if let Some(decrees) = self
             .spec
             .decrees
             .as_ref()
-            .filter(|_| script.returns_foreign_value())
+            .filter(|_| step_file.returns_foreign_value())
         {
             decrees.skip_first_rounds();
         }
-        let mut ways = self.ways(script);
+        let mut ways = self.ways(step_file);
         let mut rounds = 0;
         let mut play = |ways: &mut VecDeque<Way>| {
             let way = ways.pop_front().expect("a way is left");
-            let tried = self.try_file(stepper, script, way, &mut rounds)?;
+            let tried = self.try_file(stepper, step_file, way, &mut rounds)?;
             if let Tried::Passed(passes) = &tried
                 && passes.iter().any(|it| it.replayed.may_need_longer_waits)
             {
@@ -88,15 +92,15 @@ impl SteppedRounds<'_> {
         }
         match outcome {
             Tried::Failed(found) => Ok(Some(*found)),
-            Tried::Passed(passes) => self.record_passes(script, passes).map(|()| None),
+            Tried::Passed(passes) => self.record_passes(step_file, passes).map(|()| None),
             Tried::InDoubt => Ok(None),
         }
     }
 
     /// The present way first, and then the ways in which a file that lacks a condition may have been recorded.
-    fn ways(&self, script: &Script) -> VecDeque<Way> {
-        let recorded = script.conditions;
-        let is_recorded = script.seed().is_some();
+    fn ways(&self, step_file: &StepFile) -> VecDeque<Way> {
+        let recorded = step_file.conditions;
+        let is_recorded = step_file.seed().is_some();
         let mut timings = vec![recorded.timing.unwrap_or_default()];
         // Every version that writes `timers_first` has the slack.
         if is_recorded && recorded.timing.is_none() && !recorded.timers_first {
@@ -124,18 +128,18 @@ impl SteppedRounds<'_> {
     fn try_file(
         &self,
         stepper: &mut ClusterStepper<'_>,
-        script: &Script,
+        step_file: &StepFile,
         way: Way,
         rounds: &mut u64,
     ) -> Stepped<Tried> {
         let mut rules = Rules {
-            starts_cold: script.starts_cold(),
+            starts_cold: step_file.starts_cold(),
             conditions: way.conditions,
             ..Rules::default()
         };
         let mut setbacks = Setbacks::new(rules, false);
         let (start, mut passes, mut may_need_race) = (Instant::now(), Vec::new(), false);
-        while self.needs_try(script, &passes, may_need_race, start.elapsed()) && !stepper.is_stopped() {
+        while self.needs_try(step_file, &passes, may_need_race, start.elapsed()) && !stepper.is_stopped() {
             // A file from a round in which timers raced with input may need the input to win.
             rules.conditions.timers_first = !may_need_race;
             let setup = RoundSetup {
@@ -143,16 +147,16 @@ impl SteppedRounds<'_> {
                 rules,
                 key: self.stepping.key(*rounds + 1),
                 // The steps of a file without a seed may need luck, which each replay should try anew.
-                seed: script.seed().unwrap_or_else(|| rand::random::<u64>() >> 16),
+                seed: step_file.seed().unwrap_or_else(|| rand::random::<u64>() >> 16),
                 ..RoundSetup::default()
             };
             // Recorded steps need no conclusion to fail, and its finding would have a longer trace.
-            let concludes = script
+            let concludes = step_file
                 .reliability
                 .and_then(Reliability::passes_needed)
                 .is_none_or(|needed| passes.len() + 1 >= needed as usize);
             let start = stepper.now();
-            let play = |stepper: &mut ClusterStepper<'_>, _| execute(stepper, script, way, concludes);
+            let play = |stepper: &mut ClusterStepper<'_>, _| execute(stepper, step_file, way, concludes);
             let (mut execution, mut round) = stepper.play(setup.clone(), |stepper| play(stepper, 0));
             if round.doubt().is_some() {
                 let budget = Budget::new(self.stepping, &self.plan.config);
@@ -172,7 +176,7 @@ impl SteppedRounds<'_> {
             let next = setbacks.after(&round);
             *rounds += u64::from(!round.lines.is_empty());
             may_need_race |=
-                execution.is_some() && round.has_fired_timers_first && !script.conditions.timers_first;
+                execution.is_some() && round.has_fired_timers_first && !step_file.conditions.timers_first;
             self.spec.recorder.append(round.lines);
             match (execution, round.found, next) {
                 (Some(execution), Some(found), _) => {
@@ -181,8 +185,9 @@ impl SteppedRounds<'_> {
                         round: WholeTrace(execution.trace),
                         ..found
                     };
-                    let is_early = !execution.replayed.has_reached_end(script);
-                    let later = is_early.then(|| self.find_later(stepper, script, way, &found, *rounds + 1));
+                    let is_early = !execution.replayed.has_reached_end(step_file);
+                    let later =
+                        is_early.then(|| self.find_later(stepper, step_file, way, &found, *rounds + 1));
                     return Ok(Tried::Failed(Box::new(later.flatten().unwrap_or(found))));
                 }
                 (_, _, Err(obstacle)) if passes.is_empty() => return Err(obstacle),
@@ -202,7 +207,7 @@ impl SteppedRounds<'_> {
     fn find_later(
         &self,
         stepper: &mut ClusterStepper<'_>,
-        script: &Script,
+        step_file: &StepFile,
         way: Way,
         first: &Found,
         round: u64,
@@ -221,7 +226,7 @@ impl SteppedRounds<'_> {
         let seeks_response = setup.rules.ignores_lines;
         while setup.known_crashes.len() <= PASSED_CRASHES_MAX {
             let (execution, round) =
-                stepper.play(setup.clone(), |it| execute(it, script, way, seeks_response));
+                stepper.play(setup.clone(), |it| execute(it, step_file, way, seeks_response));
             let (Execution { trace, replayed, .. }, None) = (execution?, round.interruption) else {
                 return None;
             };
@@ -232,7 +237,7 @@ impl SteppedRounds<'_> {
             match found.trace().finding()? {
                 Finding::Stall => return None,
                 Finding::Crash if seeks_response => return None,
-                Finding::Crash if !replayed.has_reached_end(script) => {
+                Finding::Crash if !replayed.has_reached_end(step_file) => {
                     setup.known_crashes.push(found.signature());
                     continue;
                 }
@@ -247,7 +252,7 @@ impl SteppedRounds<'_> {
 
     fn needs_try(
         &self,
-        script: &Script,
+        step_file: &StepFile,
         passes: &[Execution],
         may_need_race: bool,
         elapsed: Duration,
@@ -255,15 +260,15 @@ impl SteppedRounds<'_> {
         let Some(last) = passes.last() else {
             return true;
         };
-        if let Some(needed) = script.reliability.and_then(Reliability::passes_needed) {
+        if let Some(needed) = step_file.reliability.and_then(Reliability::passes_needed) {
             return passes.len() < needed as usize
                 && (passes.len() < USUAL_TRIES || elapsed < self.plan.config.time_limit);
         }
-        let is_conclusive = last.replayed.is_exact() && script.reliability.is_none() && !may_need_race;
+        let is_conclusive = last.replayed.is_exact() && step_file.reliability.is_none() && !may_need_race;
         !is_conclusive && passes.len() < USUAL_TRIES && elapsed < REPETITION_TIME
     }
 
-    fn record_passes(&self, script: &Script, passes: Vec<Execution>) -> Stepped {
+    fn record_passes(&self, step_file: &StepFile, passes: Vec<Execution>) -> Stepped {
         let (count, recorder) = (passes.len(), &self.spec.recorder);
         let followed = |it: &Execution| {
             (
@@ -276,12 +281,12 @@ impl SteppedRounds<'_> {
             return Ok(());
         };
         let passed = format!("{} passed", counted(count, "replay"));
-        let record = script
+        let record = step_file
             .reliability
             .map(|it| format!("with the bug, {} of {} failed", it.failed, it.replays));
         if let Some(misfit) = &best.misfit {
             recorder.note_extension(MISFIT_NOTE, misfit);
-        } else if let Some((rate, record)) = script.reliability.zip(record) {
+        } else if let Some((rate, record)) = step_file.reliability.zip(record) {
             match rate.passes_needed() {
                 Some(needed) if count >= needed as usize => {
                     best.trace.comparison =
@@ -311,26 +316,26 @@ impl SteppedRounds<'_> {
 /// `None` if the round was interrupted, or only the next round can be judged.
 fn execute(
     stepper: &mut ClusterStepper<'_>,
-    script: &Script,
+    step_file: &StepFile,
     way: Way,
     concludes: bool,
 ) -> Option<Execution> {
     let replayed = if way.extends_waits {
-        steps::replay_with_longer_waits(script, stepper).ok()?
+        steps::replay_with_longer_waits(step_file, stepper).ok()?
     } else {
-        steps::replay(script, stepper).ok()?
+        steps::replay(step_file, stepper).ok()?
     };
     let options = stepper.options().clone();
     if stepper.needs_second_round() {
         return None;
     }
     let (mut trace, mut misfit) = (stepper.trace().clone(), None);
-    if !trace.has_finding() && (concludes || replayed.misfit(script, &trace).is_some()) {
+    if !trace.has_finding() && (concludes || replayed.misfit(step_file, &trace).is_some()) {
         conclude(stepper, &options).ok()?;
         if stepper.trace().has_finding() {
             trace = stepper.trace().clone();
         } else {
-            misfit = replayed.misfit(script, stepper.trace());
+            misfit = replayed.misfit(step_file, stepper.trace());
         }
     }
     trace.comparison = Some(replayed.comparison());

@@ -76,7 +76,7 @@ pub struct PlayedRound {
     /// The round up to each known crash that it has passed, and up to a suspected stall that is already known.
     pub similar: Vec<Found>,
     /// The name and the content of a step file for each exception, and for a liveness check that needed a jump.
-    pub exception_steps: Vec<(String, String)>,
+    pub step_files: Vec<(String, String)>,
     /// The round's part of the history, which is not in the file yet.
     pub lines: Vec<Line>,
 }

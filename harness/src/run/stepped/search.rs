@@ -18,7 +18,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
 use std::time::Duration;
-use steps::{Conditions, Coverage, Finding, Fork, Script, Search, SearchReport, Stepper, Timing, Trace};
+use steps::{Conditions, Coverage, Finding, Fork, Search, SearchReport, StepFile, Stepper, Timing, Trace};
 
 /// The first cluster plays these rounds alone. They show how the nodes start, how much memory they need,
 /// and whether they remember an earlier round.
@@ -66,7 +66,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
         // start order may still have to join their cluster when they are ready.
         let has_start_order = stepper.cluster.start_groups().len() > 1;
         let starts_cold =
-            stepper.stepping.is_store && !has_start_order || stepper.options().nodes_propose_unasked;
+            stepper.stepping.has_keys && !has_start_order || stepper.options().nodes_propose_unasked;
         let rules = Rules {
             starts_cold,
             conditions: Conditions {
@@ -205,7 +205,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
         forks: Option<(Fork, Fork)>,
     ) {
         let found = round.found.clone().expect("the round has a finding");
-        let (script, suspected) = (Script::from_trace(found.trace()), round.finding());
+        let (step_file, suspected) = (StepFile::from_trace(found.trace()), round.finding());
         let is_decisive = suspected > self.finding();
         let is_doubtful = round.doubt().is_some();
         let suspicion = Suspicion {
@@ -225,7 +225,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
                 |stepper, attempt| match &forks {
                     Some((before, _)) if attempt % 2 == 1 => Some(before.clone().play(stepper)),
                     // The round has the reason for an error.
-                    _ => steps::replay(&script, stepper).ok().and(None),
+                    _ => steps::replay(&step_file, stepper).ok().and(None),
                 },
             )
         });
@@ -267,7 +267,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
 
     fn learn_from(&mut self, round: &PlayedRound) -> Result<(), Interruption> {
         if let Some(directory) = self.directory {
-            stored::save_exception_steps(&round.exception_steps, directory);
+            stored::save_step_files(&round.step_files, directory);
         }
         self.has_served |= round.has_served;
         self.has_suspected_stall |= round.has_suspected_stall;

@@ -69,7 +69,7 @@ impl SteppedRounds<'_> {
         }
         let mut setup = found.setup_until(times.explanation(stepper.now()));
         // The baseline of a log needs an election.
-        setup.rules.starts_cold |= self.stepping.is_store;
+        setup.rules.starts_cold |= self.stepping.has_keys;
         let (baseline, _) = stepper.play(setup, |it| steps::observe_baseline(trace, it));
         baseline.ok().flatten()
     }

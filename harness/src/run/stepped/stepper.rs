@@ -121,7 +121,7 @@ impl<'a> ClusterStepper<'a> {
     pub fn play<T>(&mut self, setup: RoundSetup, steps: impl FnOnce(&mut Self) -> T) -> (T, PlayedRound) {
         self.options.may_reset &= !setup.rules.avoids_resets;
         // The start of a database can take a minute.
-        let start_deadline = if self.stepping.is_store {
+        let start_deadline = if self.stepping.has_keys {
             setup.deadline
         } else {
             None
@@ -136,7 +136,7 @@ impl<'a> ClusterStepper<'a> {
             if self.round.has_begun {
                 self.oracle.record_lines(&self.trace);
                 let files = self.exceptions.record(self.recorder());
-                self.round.exception_steps.extend(files);
+                self.round.step_files.extend(files);
             }
             result
         });

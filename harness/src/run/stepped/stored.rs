@@ -14,7 +14,7 @@ use results::store::{FINDING_DIR, STEPS_FILE, TRACE_FILE};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Instant;
-use steps::{Example, FindingGroup, OtherFinding, Script, Signature, Trace};
+use steps::{Example, FindingGroup, OtherFinding, Signature, StepFile, Trace};
 
 /// The directories for the files of the round in the history, and of the round in the story.
 pub const FOUND: &str = "found";
@@ -34,17 +34,17 @@ pub fn save_trace(trace: &Trace, plan: &Plan, directory: &RunDir) -> Result<()> 
     }
     directory.write_json(TRACE_FILE, &shown)?;
     directory.write(STEP_LOG_FILE, step_log(&shown).as_bytes())?;
-    let mut script = Script::from_trace(trace);
-    script.workload.clone_from(&plan.config.workload);
+    let mut step_file = StepFile::from_trace(trace);
+    step_file.workload.clone_from(&plan.config.workload);
     if let Some(Task::Replay(played)) = plan.stepping.as_ref().map(|it| &it.task) {
-        script.about.clone_from(&played.about);
-        script.reliability = script.reliability.or(played.reliability);
+        step_file.about.clone_from(&played.about);
+        step_file.reliability = step_file.reliability.or(played.reliability);
         // A replay that differs may need further steps, which shrinking cannot always remove.
-        if plan.config.shrink_time().is_some() && script.step_count() > played.step_count() {
-            script.clone_from(played);
+        if plan.config.shrink_time().is_some() && step_file.step_count() > played.step_count() {
+            step_file.clone_from(played);
         }
     }
-    Ok(directory.write(STEPS_FILE, script.to_json().as_bytes())?)
+    Ok(directory.write(STEPS_FILE, step_file.to_json().as_bytes())?)
 }
 
 /// Lines such as `step 7 n2 31.418042 text`. The last two parts are as in the node's log file.
@@ -78,9 +78,9 @@ pub fn save_groups(groups: &[Group], plan: &Plan, directory: &RunDir, recorder: 
             let mut file = STEPS_FILE.to_owned();
             if number > 0 {
                 file = format!("other-steps-{number}.json");
-                let mut script = Script::from_trace(trace);
-                script.workload.clone_from(&plan.config.workload);
-                directory.write(&file, script.to_json().as_bytes())?;
+                let mut step_file = StepFile::from_trace(trace);
+                step_file.workload.clone_from(&plan.config.workload);
+                directory.write(&file, step_file.to_json().as_bytes())?;
             }
             examples.push(Example {
                 round: stepping.round(trace.key),
@@ -112,7 +112,7 @@ pub fn save_groups(groups: &[Group], plan: &Plan, directory: &RunDir, recorder: 
 }
 
 /// Saves the steps to each exception that no earlier round has printed. They are not shrunk.
-pub fn save_exception_steps(steps: &[(String, String)], directory: &RunDir) {
+pub fn save_step_files(steps: &[(String, String)], directory: &RunDir) {
     for (file, json) in steps.iter().filter(|(file, _)| !directory.file(file).exists()) {
         if let Err(error) = directory.write(file, json.as_bytes()) {
             tracing::warn!("cannot save the steps of an exception: {error}");
@@ -134,9 +134,9 @@ pub fn save_unconfirmed(
     let suffix = suffixes
         .find(|it| !directory.file(&steps_file(it)).exists())
         .expect("the numbers do not end");
-    let mut script = Script::from_trace(trace);
-    script.workload.clone_from(&stepper.plan.config.workload);
-    directory.write(&steps_file(&suffix), script.to_json().as_bytes())?;
+    let mut step_file = StepFile::from_trace(trace);
+    step_file.workload.clone_from(&stepper.plan.config.workload);
+    directory.write(&steps_file(&suffix), step_file.to_json().as_bytes())?;
     let history = directory.file(&format!("unconfirmed-history{suffix}.jsonl"));
     // The first phase has to precede the lines.
     let recorder = Recorder::of_side_run(stepper.plan, &history, Instant::now())?;

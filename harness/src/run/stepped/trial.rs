@@ -44,7 +44,7 @@ pub fn trial(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir:
     // The confirmation of a stall takes too long for a trial.
     hunt.search.end_liveness_checks();
     hunt.run(&|search, report, _| {
-        if stepping.is_store {
+        if stepping.has_keys {
             // A test gives up by the same rule.
             !matches!(report.sufficiency(), Sufficiency::Starting(_))
         } else {

@@ -216,7 +216,7 @@ fn every_step_file_is_readable_and_has_an_expected_result_or_a_reason() {
     }
     let read = |path: &str| fs::read_to_string(format!("{ROOT}/{path}")).unwrap();
     for file in &files {
-        steps::Script::from_json(&read(file)).expect(file);
+        steps::StepFile::from_json(&read(file)).expect(file);
     }
     let mut known = Vec::new();
     for (system, cases) in FINDINGS {

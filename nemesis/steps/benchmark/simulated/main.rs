@@ -39,7 +39,7 @@ use logs::styles::{self, Setup};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use steps::{Fate, Finding, Options, Script, Search, Sequence, Stepper, Trace};
+use steps::{Fate, Finding, Options, Search, Sequence, StepFile, Stepper, Trace};
 
 /// The work of starting all nodes and of a restart, in steps.
 const START_WORK: usize = 25;
@@ -242,7 +242,7 @@ impl Job {
             is_found = cluster.trace().finding() >= Some(least);
             if self.has_digest {
                 serde_json::to_string(cluster.trace()).unwrap().hash(&mut digest);
-                Script::from_trace(cluster.trace()).to_json().hash(&mut digest);
+                StepFile::from_trace(cluster.trace()).to_json().hash(&mut digest);
             }
             if cluster.trace().has_finding() {
                 search.end_liveness_checks();

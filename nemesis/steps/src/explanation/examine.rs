@@ -3,7 +3,7 @@
 use super::{events, explain, first_link};
 use crate::baseline::Conversation;
 use crate::replay::replay_changed;
-use crate::script::Script;
+use crate::step_file::StepFile;
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::Trace;
 
@@ -34,12 +34,12 @@ pub fn examine(mut trace: Trace, stepper: &mut impl Stepper) -> Trace {
 
 /// Whether the finding disappears without the restart of a step. A replay that differs even before that step shows nothing.
 fn is_needed(trace: &Trace, restart: usize, stepper: &mut impl Stepper) -> Result<bool, Stopped> {
-    let mut script = Script::from_trace(trace);
-    match script.steps[restart].pattern() {
-        Some(_) => script.steps[restart].keep_power(),
-        None => drop(script.steps.remove(restart)),
+    let mut file = StepFile::from_trace(trace);
+    match file.steps[restart].pattern() {
+        Some(_) => file.steps[restart].keep_power(),
+        None => drop(file.steps.remove(restart)),
     }
-    let replayed = replay_changed(&script, &Vec::from_iter(trace.actor(restart)), stepper)?;
+    let replayed = replay_changed(&file, &Vec::from_iter(trace.actor(restart)), stepper)?;
     let differs_early = replayed.first_failure().is_some_and(|it| it.step <= restart);
     Ok(!stepper.trace().has_finding() && !differs_early)
 }

@@ -1,20 +1,20 @@
-//! How an execution differs from its script, in one sentence.
+//! How an execution differs from its step file, in one sentence.
 
 use std::fmt;
 
 use serde_json::Value;
 
-use crate::script::Pattern;
+use crate::step_file::Pattern;
 use crate::trace::Outcome;
 
 /// The most characters of a message that a sentence quotes.
 const QUOTE_MAX: usize = 160;
 
-/// A point at which the nodes did not behave as in the script. Displays as one sentence, in which control
+/// A point at which the nodes did not behave as in the step file. Displays as one sentence, in which control
 /// characters from the tested system are escaped.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
-    /// The number of the step in the script.
+    /// The number of the step in the step file.
     pub step: usize,
     pub(super) kind: Kind,
 }

@@ -1,8 +1,8 @@
 //! Tells a program that refuses a step from a program that the steps no longer fit.
 //!
-//! A fixed program still sends the script's types of messages, but at some step it chooses another message, or none. A
+//! A fixed program still sends the step file's types of messages, but at some step it chooses another message, or none. A
 //! program that never uses a word of the expected message, not even in the conclusion of the round, has another
-//! protocol than the script.
+//! protocol than the step file.
 
 use std::collections::HashSet;
 
@@ -10,7 +10,7 @@ use super::Replayed;
 use super::difference::{Difference, Kind};
 use super::matching::comparable;
 use crate::content::Content;
-use crate::script::{Pattern, Script};
+use crate::step_file::{Pattern, StepFile};
 use crate::trace::Trace;
 
 /// The kind of the note in a history whose step file has tested nothing. Its value is [`Replayed::misfit`].
@@ -20,12 +20,12 @@ pub const UNRELIABLE_NOTE: &str = "steps-unreliable";
 
 impl Replayed {
     /// Why a replay without a finding says nothing about the program. `trace` includes the conclusion of the round.
-    pub fn misfit(&self, script: &Script, trace: &Trace) -> Option<String> {
+    pub fn misfit(&self, file: &StepFile, trace: &Trace) -> Option<String> {
         let mut differences = self.differences.iter();
         if let Some(impossible) = differences.clone().find(|it| it.kind.is_impossible()) {
             return Some(impossible.clause());
         }
-        let patterns = Vec::from_iter(script.steps.iter().filter_map(|step| step.pattern()));
+        let patterns = Vec::from_iter(file.steps.iter().filter_map(|step| step.pattern()));
         let first = differences.find(|it| !it.kind.is_adaptation() && !is_extension(it))?;
         if self.handled == 0 && !patterns.is_empty() {
             return Some(format!("none of its messages occurred ({})", first.clause()));
@@ -63,7 +63,7 @@ fn is_extension(difference: &Difference) -> bool {
     contents.is_some_and(|(actual, expected)| actual.extends(&expected) && !actual.has_shape_of(&expected))
 }
 
-/// Whether a message has a word that the script lacks, or is binary.
+/// Whether a message has a word that the step file lacks, or is binary.
 fn is_new(actual: &Pattern, expected: &Pattern, patterns: &[&Pattern]) -> bool {
     let known = Vec::from_iter(patterns.iter().filter_map(|pattern| pattern.content()));
     expected.text.is_none()

@@ -1,4 +1,4 @@
-//! Finds the held message that a step of a script means.
+//! Finds the held message that a step of a step file means.
 //!
 //! Keys, ballots and identifiers vary between rounds, and many messages have equal texts. So the best evidence is
 //! the cause: the message was sent on the same link in the same step. The content decides among the messages of
@@ -7,7 +7,7 @@
 use super::Replay;
 use super::difference::{Difference, Kind};
 use crate::content::Content;
-use crate::script::Pattern;
+use crate::step_file::Pattern;
 use crate::trace::{Action, Fate, Message};
 
 /// How well a message fits a pattern, from worst to best.
@@ -52,7 +52,7 @@ impl Replay<'_> {
         } else if self.replayed.substitution.is_none() && !pattern.content().is_none_or(is_included) {
             let expected = pattern.clone();
             self.replayed.substitution = Some(Difference {
-                step: self.script.steps[self.position].number,
+                step: self.file.steps[self.position].number,
                 kind: Kind::Content { expected, actual },
             });
         }
@@ -132,7 +132,7 @@ impl Replay<'_> {
     }
 
     pub(super) fn later_patterns(&self) -> impl Iterator<Item = &Pattern> {
-        self.script.steps[self.position + 1..]
+        self.file.steps[self.position + 1..]
             .iter()
             .filter_map(|step| step.pattern())
     }

@@ -1,10 +1,10 @@
 //! The waits of a replay. A wait that goes as recorded is one step. After a mismatch, such as another random back-off,
-//! further waits let a node send the messages that the script needs.
+//! further waits let a node send the messages that the step file needs.
 
 use super::Replay;
 use super::difference::Kind;
 use super::matching::{Fit, comparable, is_binary};
-use crate::script::Pattern;
+use crate::step_file::Pattern;
 use crate::stepper::Stopped;
 use crate::trace::{Action, FAIR_PAUSES_MIN, JITTER_MS, Message, Step, Trace};
 
@@ -70,7 +70,7 @@ impl Replay<'_> {
     /// Whether a wait needs no continuation. It has sent the messages from index `first` on.
     fn is_complete(&mut self, node: usize, first: usize, elapsed_ms: u64) -> bool {
         let has_expected_types = self.has_sent_all(|_| false);
-        match self.script.steps[self.position].elapsed_ms {
+        match self.file.steps[self.position].elapsed_ms {
             // The size of a binary message can vary with its timestamps, so the right time is better evidence.
             Some(recorded_ms) if is_on_time(elapsed_ms, recorded_ms) => {
                 has_expected_types || self.has_recorded_state() && self.has_sent_all(is_binary)
@@ -89,7 +89,7 @@ impl Replay<'_> {
     /// Whether the current step has sent all messages that later steps expect from it. For the patterns that pass
     /// `needs_only_link`, any content will do.
     fn has_sent_all(&self, needs_only_link: impl Fn(&Pattern) -> bool) -> bool {
-        let number = self.script.steps[self.position].number;
+        let number = self.file.steps[self.position].number;
         let mut expected = self
             .later_patterns()
             .filter(|pattern| pattern.sent_in == Some(number));
@@ -106,16 +106,16 @@ impl Replay<'_> {
     /// Whether the previous step, an equal wait, has sent the message. Two timers can fire together instead of in turn, and
     /// no further wait would bring the message again.
     fn has_come_one_wait_early(&self, message: usize) -> bool {
-        let (steps, sent) = (&self.script.steps, self.stepper.trace().messages[message].sent);
+        let (steps, sent) = (&self.file.steps, self.stepper.trace().messages[message].sent);
         self.replayed.origins.get(sent).is_some_and(|&origin| {
             origin + 1 == self.position && steps[origin].task == steps[self.position].task
         })
     }
 
     /// Whether a heartbeat seems to have ended a wait for the timeout of a call: the messages from index `first` on are of
-    /// types that the script does not have, and the next step does not continue the wait.
+    /// types that the step file does not have, and the next step does not continue the wait.
     fn is_interrupted(&self, node: usize, first: usize) -> bool {
-        let (trace, steps) = (self.stepper.trace(), &self.script.steps);
+        let (trace, steps) = (self.stepper.trace(), &self.file.steps);
         let patterns = || steps.iter().filter_map(|step| step.pattern());
         let is_known = |message: &Message| {
             patterns().any(|pattern| {

@@ -7,11 +7,11 @@
 use super::causes::Causes;
 use crate::reigns::Reign;
 use crate::replay::replay_changed;
-use crate::script::Script;
+use crate::step_file::StepFile;
 use crate::stepper::{Stepper, Stopped};
 use crate::trace::{Action, Anomaly, Fate, Trace};
 
-/// The most messages that are delivered after the script of an experiment.
+/// The most messages that are delivered after the step file of an experiment.
 const FURTHER_DELIVERIES_MAX: usize = 60;
 
 /// The late messages and the duplicates of a trace, untested. A stall has none, because each test would need a
@@ -140,15 +140,15 @@ fn experiment(trace: &Trace, anomaly: &Anomaly, stepper: &mut impl Stepper) -> R
         Some(newer) => in_order(trace, anomaly.step, newer),
         None => only_once(trace, anomaly.step),
     };
-    let mut script = Script::from_trace(trace);
-    script.steps = order.iter().map(|&step| script.steps[step].clone()).collect();
+    let mut file = StepFile::from_trace(trace);
+    file.steps = order.iter().map(|&step| file.steps[step].clone()).collect();
     let receiver = Vec::from_iter(trace.actor(anomaly.step));
-    let replayed = replay_changed(&script, &receiver, stepper)?;
+    let replayed = replay_changed(&file, &receiver, stepper)?;
     let is_early = |number: usize| order[..unchanged].contains(&(number - 1));
     if !stepper.trace().has_finding() && replayed.first_failure().is_some_and(|it| is_early(it.step)) {
         return Ok(None);
     }
-    // The script does not have the messages that the change has caused, and they can bring the finding back.
+    // The step file does not have the messages that the change has caused, and they can bring the finding back.
     let change = replayed.origins.partition_point(|position| *position < unchanged);
     for _ in 0..FURTHER_DELIVERIES_MAX {
         let now = stepper.trace();

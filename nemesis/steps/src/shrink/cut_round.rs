@@ -195,16 +195,18 @@ impl CutRound<'_> {
                 return self.play_delivery(step, message);
             }
             Action::Drop { message } => self.play_loss(step, message)?,
-            Action::Duplicate { message } => {
-                if let Some(message) = self.twins.held(message, self.now()) {
-                    self.perform(Action::Duplicate { message })?;
-                }
-            }
             Action::Wait { node, limit_ms, .. } => self.play_wait(step, node, limit_ms)?,
             Action::Complete { node } if self.now().open_hold(node).is_none() => {}
             _ if is_soft => self.perform(softened(&recorded.action))?,
-            // A kind of step needs a case only if its index of a message, or its purpose, changes with the earlier steps.
-            _ => self.perform(recorded.action.clone())?,
+            _ => match recorded
+                .action
+                .message()
+                .map(|it| self.twins.held(it, self.now()))
+            {
+                None => self.perform(recorded.action.clone())?,
+                Some(Some(twin)) => self.perform(recorded.action.renumbered(|_| twin))?,
+                Some(None) => {}
+            },
         }
         self.pair(step, first);
         Ok(())

@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use serde::{Deserialize, Serialize};
-use steps::{Action, Clusters, FewerSteps, Script, Stepper, Stopped, Trace, TrialResult};
+use steps::{Action, Clusters, FewerSteps, StepFile, Stepper, Stopped, Trace, TrialResult};
 
 #[derive(Deserialize)]
 pub struct Shrinking {
@@ -59,8 +59,8 @@ impl Shrinking {
             limit: self.marks.last().copied().unwrap_or_default(),
         };
         let shrunk = steps::shrink_and_report(&found, &mut counted, report);
-        let script = Script::from_json(&Script::from_trace(&shrunk).to_json()).unwrap();
-        let replayed = steps::replay(&script, cluster).unwrap();
+        let file = StepFile::from_json(&StepFile::from_trace(&shrunk).to_json()).unwrap();
+        let replayed = steps::replay(&file, cluster).unwrap();
         let after = |&mark: &usize| lengths.borrow().iter().rfind(|it| it.0 <= mark).unwrap().1;
         Some(Shrunk {
             found: length(&found),
@@ -72,7 +72,7 @@ impl Shrinking {
 }
 
 fn length(trace: &Trace) -> usize {
-    Script::from_trace(trace).step_count()
+    StepFile::from_trace(trace).step_count()
 }
 
 fn fillers(trace: &Trace) -> usize {

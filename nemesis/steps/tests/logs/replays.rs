@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use steps::{Action, OpenWait, Replayed, Script, Search, Stepper, Timing};
+use steps::{Action, OpenWait, Replayed, Search, StepFile, Stepper, Timing};
 
 use super::cluster::{Cluster, Replica};
 use super::literal::assert_replays;
@@ -53,8 +53,8 @@ fn every_round_of_every_style_replays_to_the_same_trace() {
     }
 }
 
-fn script(steps: &str) -> Script {
-    Script::from_json(&format!(r#"{{"steps": [{steps}]}}"#)).unwrap()
+fn file(steps: &str) -> StepFile {
+    StepFile::from_json(&format!(r#"{{"steps": [{steps}]}}"#)).unwrap()
 }
 
 fn cluster() -> Cluster<Raft> {
@@ -62,7 +62,7 @@ fn cluster() -> Cluster<Raft> {
 }
 
 fn replay(steps: &str) -> Replayed {
-    steps::replay(&script(steps), &mut cluster()).unwrap()
+    steps::replay(&file(steps), &mut cluster()).unwrap()
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn a_wait_of_several_nodes_may_end_one_pause_late() {
         format!(r#"{{"do": "wait", "nodes": ["n1", "n2"], "limit_ms": 9000, "elapsed_ms": {recorded_ms}}}"#)
     };
     let mut cluster = cluster();
-    steps::replay(&script(&wait(1)), &mut cluster).unwrap();
+    steps::replay(&file(&wait(1)), &mut cluster).unwrap();
     let elapsed_ms = cluster.trace().steps[0].elapsed_ms;
     assert!(replay(&wait(elapsed_ms + elapsed_ms / 10)).is_exact());
     assert!(!replay(&wait(2 * elapsed_ms)).is_exact());
@@ -120,13 +120,13 @@ fn a_shift_does_not_hide_a_later_failure() {
 
 #[test]
 fn a_wait_that_a_heartbeat_ends_continues_only_if_the_recorded_wait_was_longer() {
-    // The leader has an open call, and the script has no message that looks like a heartbeat.
+    // The leader has an open call, and the step file has no message that looks like a heartbeat.
     let election = r#"{"do": "wait", "node": "n1", "limit_ms": 9000},
         {"do": "deliver", "from": "n1", "to": "n2", "sent_in": 1, "text": "Ask"},
         {"do": "deliver", "from": "n2", "to": "n1", "text": "true"},
         {"do": "call", "node": "n1", "f": "write", "key": 1, "argument": 5}"#;
     let file = |time: &str| {
-        script(&format!(
+        file(&format!(
             r#"{election}, {{"do": "wait", "node": "n1", "limit_ms": 9000{time}}}, {{"do": "crash", "node": "n3"}}"#
         ))
     };
@@ -156,7 +156,7 @@ fn a_message_that_comes_one_wait_early_adds_no_wait() {
     let waits = |earlier: &str| {
         let deliver = r#"{"do": "deliver", "from": "n1", "to": "n2", "sent_in": 2, "text": "1"}"#;
         let mut cluster = Cluster::<Raft>::new(STYLES[1], 1, SEARCH_BUDGET);
-        steps::replay(&script(&format!("{earlier}, {timeout}, {deliver}")), &mut cluster).unwrap();
+        steps::replay(&file(&format!("{earlier}, {timeout}, {deliver}")), &mut cluster).unwrap();
         let steps = cluster.trace().steps.iter();
         steps
             .filter(|it| matches!(it.action, Action::Wait { .. }))

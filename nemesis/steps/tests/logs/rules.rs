@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use steps::{Options, Script, Search, Sequence, Stepper};
+use steps::{Options, Search, Sequence, StepFile, Stepper};
 
 use crate::cluster::{Cluster, Replica};
 use crate::multi_paxos::MultiPaxos;
@@ -91,7 +91,7 @@ fn assert_replays_count_alike<R: Replica>(setup: Setup) {
     for _ in 0..12 {
         let mut twin = cluster.twin();
         search.run_round(&mut cluster).unwrap();
-        steps::replay(&Script::from_trace(cluster.trace()), &mut twin).unwrap();
+        steps::replay(&StepFile::from_trace(cluster.trace()), &mut twin).unwrap();
         replayed.extend(search.exercised_rules(twin.trace()));
     }
     assert!(

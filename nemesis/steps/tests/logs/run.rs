@@ -3,7 +3,7 @@
 use super::cluster::{Cluster, Replica};
 use super::styles::Setup;
 use super::{multi_paxos, raft};
-use steps::{Options, Quorums, RequestKind, Script, Search, SearchReport, Stepper, Store, Trace};
+use steps::{Options, Quorums, RequestKind, Search, SearchReport, StepFile, Stepper, Store, Trace};
 
 /// The work of the stepped part of a default minute, and of shrinking. See [`Cluster::budget`].
 pub const SEARCH_BUDGET: i64 = 14_000;
@@ -20,7 +20,7 @@ pub struct Run {
     pub cost: Option<i64>,
     /// The last round, or the shrunk round.
     pub trace: Trace,
-    /// Whether the script of the trace has the finding.
+    /// Whether the step file of the trace has the finding.
     pub replays: bool,
 }
 
@@ -97,8 +97,8 @@ pub fn run_on<R: Replica>(setup: Setup, seed: u64, shrinks: bool) -> Run {
         (cluster.is_repeating, cluster.budget) = (true, SHRINK_BUDGET);
         run.trace = steps::shrink(&run.trace, &mut cluster);
         cluster.budget = SHRINK_BUDGET;
-        let script = Script::from_json(&Script::from_trace(&run.trace).to_json()).unwrap();
-        run.replays = steps::replay(&script, &mut cluster)
+        let file = StepFile::from_json(&StepFile::from_trace(&run.trace).to_json()).unwrap();
+        run.replays = steps::replay(&file, &mut cluster)
             .unwrap()
             .first_difference()
             .is_none()

@@ -1,6 +1,6 @@
 //! What the search finds, reports and shrinks.
 
-use steps::{Call, Outcome, Script, Search, Shortfall, Stepper, Sufficiency};
+use steps::{Call, Outcome, Search, Shortfall, StepFile, Stepper, Sufficiency};
 
 use crate::cluster::Cluster;
 use crate::raft::Raft;
@@ -137,12 +137,12 @@ fn a_late_vote_at_a_follower_is_found() {
 }
 
 #[test]
-fn after_the_fix_a_script_ends_with_a_read_of_every_key() {
+fn after_the_fix_a_step_file_ends_with_a_read_of_every_key() {
     for style in STYLES.into_iter().filter(|style| style.is_raft) {
-        let script = Script::from_trace(&run(style.with("no-log-check"), 1, false).trace);
+        let file = StepFile::from_trace(&run(style.with("no-log-check"), 1, false).trace);
         let mut cluster = Cluster::<Raft>::new(style, 1, SEARCH_BUDGET);
         assert!(
-            steps::replay(&script, &mut cluster)
+            steps::replay(&file, &mut cluster)
                 .unwrap()
                 .first_difference()
                 .is_some()
@@ -186,7 +186,7 @@ fn a_search_that_reads_no_write_after_a_change_of_leader_says_so() {
 fn a_call_in_a_step_file_needs_a_function_and_a_key_of_its_round() {
     let error = |fields: &str| {
         let file = format!(r#"{{"steps": [{{"do": "call", "node": "n1"{fields}}}]}}"#);
-        Script::from_json(&file).unwrap_err().to_string()
+        StepFile::from_json(&file).unwrap_err().to_string()
     };
     assert!(error("").starts_with(r#"step 1: a call needs "f""#));
     assert!(error(r#", "f": "read", "key": 100"#).contains("use a number below 100"));
@@ -285,7 +285,7 @@ fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
         {"do": "fill", "nodes": ["n1", "n2"], "key": 5, "count": 110}, {"do": "call", "node": "n1", "f": "read", "key": 5}]}"#;
     let mut cluster = Cluster::<Raft>::new(STYLES[0], 1, SEARCH_BUDGET);
     cluster.is_repeating = true;
-    steps::replay(&Script::from_json(json).unwrap(), &mut cluster).unwrap();
+    steps::replay(&StepFile::from_json(json).unwrap(), &mut cluster).unwrap();
     let trace = cluster.trace().clone();
     let (fill, story) = (trace.steps.len() - 2, trace.sampled());
     assert!(trace.is_fill(fill));
@@ -302,8 +302,8 @@ fn a_fill_is_one_step_whose_writes_and_messages_a_story_leaves_out() {
         (story.calls.len(), story.sent_in(fill).count()),
         (trace.calls.len() - 110, 0)
     );
-    let script = Script::from_json(&Script::from_trace(&trace).to_json()).unwrap();
-    steps::replay(&script, &mut cluster).unwrap();
+    let file = StepFile::from_json(&StepFile::from_trace(&trace).to_json()).unwrap();
+    steps::replay(&file, &mut cluster).unwrap();
     assert_eq!(*cluster.trace(), trace);
 }
 

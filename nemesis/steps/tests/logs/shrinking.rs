@@ -1,6 +1,6 @@
 //! Long rounds become short within few replays.
 
-use steps::{Script, Search, Stepper};
+use steps::{Search, StepFile, Stepper};
 
 use crate::cluster::Cluster;
 use crate::measured::{Shrinking, Shrunk};
@@ -46,7 +46,7 @@ fn sixty_replays_leave_at_most_twice_the_proof_and_the_same_bug() {
             assert_eq!(cluster.trace().liveness_check, None);
 
             let mut correct = Cluster::<Raft>::new(style, 1, i64::MAX);
-            steps::replay(&Script::from_trace(cluster.trace()), &mut correct).unwrap();
+            steps::replay(&StepFile::from_trace(cluster.trace()), &mut correct).unwrap();
             assert!(!correct.trace().has_finding(), "{}, {bug}", style.name);
             if shrunk.lengths[0] > 2 * proof {
                 misses.push((style.name, bug, shrunk));

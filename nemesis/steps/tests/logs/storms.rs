@@ -1,13 +1,13 @@
 //! Storms, and the check of convergence.
 
-use steps::{Action, Finding, Script, Search, Stepper, Trace};
+use steps::{Action, Finding, Search, StepFile, Stepper, Trace};
 
 use crate::cluster::{Cluster, Replica};
 use crate::multi_paxos::MultiPaxos;
 use crate::raft::Raft;
 use crate::styles::{CALLS_IN_TURN, HABITS, OPERATED, STYLES, Setup};
 
-const OTHER_PLANS: &str = "sequence script crossing competing-calls rival-removals removed-voters \
+const OTHER_PLANS: &str = "sequence file crossing competing-calls rival-removals removed-voters \
     needless-snapshot compacted-follower";
 
 fn cluster<R: Replica>(setup: Setup) -> Cluster<R> {
@@ -80,7 +80,7 @@ fn after_snapshot(bug: &'static str, check: &str) -> (Cluster<Raft>, Trace) {
     );
     let mut cluster = cluster::<Raft>(STYLES[0].with(bug));
     cluster.is_repeating = true;
-    let replayed = steps::replay(&Script::from_json(&json).unwrap(), &mut cluster).unwrap();
+    let replayed = steps::replay(&StepFile::from_json(&json).unwrap(), &mut cluster).unwrap();
     assert!(
         replayed.first_failure().is_none(),
         "{bug}: {}",
@@ -95,9 +95,9 @@ fn a_member_that_never_catches_up_is_a_stall_that_replays() {
     let (mut cluster, trace) = after_snapshot("install-stops-commits", "converge");
     let lag = trace.liveness_check.as_ref().unwrap().lag.clone().unwrap();
     assert!(lag.node == "n3" && lag.position < lag.others_position, "{lag:?}");
-    let json = Script::from_trace(&trace).to_json();
+    let json = StepFile::from_trace(&trace).to_json();
     assert!(json.contains(r#""do":"converge""#), "{json}");
-    steps::replay(&Script::from_json(&json).unwrap(), &mut cluster).unwrap();
+    steps::replay(&StepFile::from_json(&json).unwrap(), &mut cluster).unwrap();
     assert!(cluster.trace().repeats(&trace));
     assert_eq!(after_snapshot("install-stops-commits", "serve").1.finding(), None);
 }

@@ -1,6 +1,6 @@
 //! The explanations of findings in simulated decrees, and their absence in correct decrees.
 
-use steps::{Script, Search, Stepper, Trace, examine, explain, observe_baseline, replay};
+use steps::{Search, StepFile, Stepper, Trace, examine, explain, observe_baseline, replay};
 
 use crate::cluster::Cluster;
 use crate::reading;
@@ -50,9 +50,9 @@ fn explained(bug: Bug) -> String {
     let steps =
         "3 3>0 3>1 0>3 1>3 4 4>1 4>2 1>4 2>4 restart 3>0Accept 3>1Accept 0>3 1>3 4>1Accept 4>2Accept 1>4 2>4";
     let lines = Vec::from_iter(steps.split_whitespace().map(line));
-    let script = Script::from_json(&format!(r#"{{"steps": [{}]}}"#, lines.join(","))).unwrap();
+    let file = StepFile::from_json(&format!(r#"{{"steps": [{}]}}"#, lines.join(","))).unwrap();
     let mut cluster = Cluster::new(STYLES[1], Some(bug), 1);
-    replay(&script, &mut cluster).unwrap();
+    replay(&file, &mut cluster).unwrap();
     let mut trace = cluster.trace().clone();
     assert!(trace.is_violation);
     trace.baseline = observe_baseline(&trace, &mut cluster).unwrap();

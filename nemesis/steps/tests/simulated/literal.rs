@@ -1,6 +1,6 @@
 //! The property that a replay is literal. The simulators of decrees and of logs both test it.
 
-use steps::{Script, Stepper, Trace};
+use steps::{StepFile, Stepper, Trace};
 
 /// Asserts that the step file of a round gives the same round on `twin`, which makes the same random choices.
 pub fn assert_replays(recorded: &Trace, first_jump: Option<usize>, twin: &mut impl Stepper, place: &str) {
@@ -11,8 +11,8 @@ pub fn assert_replays(recorded: &Trace, first_jump: Option<usize>, twin: &mut im
     } else if recorded.steps.is_empty() {
         return;
     }
-    let script = Script::from_json(&Script::from_trace(recorded).to_json()).unwrap();
-    let replayed = steps::replay(&script, twin).unwrap();
+    let file = StepFile::from_json(&StepFile::from_trace(recorded).to_json()).unwrap();
+    let replayed = steps::replay(&file, twin).unwrap();
     let again = twin.trace();
     // A liveness check is one step of the file, and chooses its own calls.
     for step in 0..recorded.lead_up() {

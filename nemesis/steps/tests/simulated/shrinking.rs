@@ -1,6 +1,6 @@
 //! The experiments that decide which late messages and duplicates a violation needs.
 
-use steps::{Script, Stepper, Trace, replay, test_anomalies};
+use steps::{StepFile, Stepper, Trace, replay, test_anomalies};
 
 use crate::cluster::Cluster;
 use crate::style::{Bug, STYLES};
@@ -23,9 +23,9 @@ fn tested(bug: Bug, steps: &str, rounds: usize) -> Trace {
         }
     };
     let lines: Vec<String> = steps.split_whitespace().map(line).collect();
-    let script = Script::from_json(&format!(r#"{{"steps": [{}]}}"#, lines.join(","))).unwrap();
+    let file = StepFile::from_json(&format!(r#"{{"steps": [{}]}}"#, lines.join(","))).unwrap();
     let mut cluster = Cluster::new(STYLES[1], Some(bug), 1);
-    replay(&script, &mut cluster).unwrap();
+    replay(&file, &mut cluster).unwrap();
     assert!(cluster.trace().is_violation);
     cluster.rounds_left = rounds;
     test_anomalies(cluster.trace().clone(), &mut cluster)

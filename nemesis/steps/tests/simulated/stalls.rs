@@ -1,6 +1,6 @@
 //! Liveness checks of a decree: no correct style is accused, and an undeclared need for all acceptors is a stall.
 
-use steps::{Finding, Script, Search, Stepper, replay};
+use steps::{Finding, Search, StepFile, Stepper, replay};
 
 use crate::cluster::Cluster;
 use crate::style::{Bug, Gathering, Habit, STYLES, Style};
@@ -22,7 +22,7 @@ fn no_correct_style_stalls() {
                 !trace.has_finding(),
                 "{}, seed {seed}: {}",
                 style.name,
-                Script::from_trace(&steps::Trace {
+                StepFile::from_trace(&steps::Trace {
                     liveness_check: None,
                     ..trace.sampled()
                 })
@@ -50,10 +50,10 @@ fn a_proposer_that_needs_every_acceptor_stalls_until_the_fix() {
     let mut search = Search::new(Cluster::new(correct, None, 1).search_options(false), 1);
     let mut cluster = Cluster::new(faulty, None, 1);
     (0..3).for_each(|_| search.run_round(&mut cluster).unwrap());
-    let script = Script::from_json(&Script::from_trace(cluster.trace()).to_json()).unwrap();
+    let file = StepFile::from_json(&StepFile::from_trace(cluster.trace()).to_json()).unwrap();
     for (style, finding) in [(faulty, Some(Finding::Stall)), (correct, None)] {
         let mut cluster = Cluster::new(style, None, 2);
-        replay(&script, &mut cluster).unwrap();
+        replay(&file, &mut cluster).unwrap();
         assert_eq!(cluster.trace().finding(), finding);
     }
 }

@@ -6,7 +6,7 @@ use crate::run::stepped::round::Purpose;
 use evidence::{SetAside, crashes, table};
 use history::exit::{ExitRecord, NodeExit};
 use history::text::{listed, visible};
-use steps::{Action, HeldCall, Script};
+use steps::{Action, HeldCall, StepFile};
 
 /// No watchdog objects to a shorter save.
 const SLOW_SAVE_MS: u64 = 100;
@@ -66,13 +66,13 @@ impl ClusterStepper<'_> {
         if let Purpose::Search(round) = self.setup.purpose
             && self.jump_files < JUMP_FILES_MAX
         {
-            let (file, mut script) = (
+            let (file, mut step_file) = (
                 format!("after-jump-{round}.json"),
-                Script::from_trace(&self.trace),
+                StepFile::from_trace(&self.trace),
             );
-            script.workload.clone_from(&self.plan.config.workload);
+            step_file.workload.clone_from(&self.plan.config.workload);
             text += &format!("; {file} has the steps");
-            self.round.exception_steps.push((file, script.to_json()));
+            self.round.step_files.push((file, step_file.to_json()));
             self.jump_files += 1;
         }
         let entry = SetAside::new(table::SERVED_AFTER_JUMP, text);

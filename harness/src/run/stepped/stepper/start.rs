@@ -32,7 +32,7 @@ impl ClusterStepper<'_> {
             .iter()
             .any(|call| matches!(call.outcome, Outcome::Ok(_)));
         let keeps_nodes = self.plan.mode != Mode::Rounds
-            && !self.stepping.is_store
+            && !self.stepping.has_keys
             && matches!(self.setup.purpose, Purpose::Search(_))
             && self.start_time > SLOW_START
             && !self.rounds.is_multiple_of(ROUNDS_PER_START)

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::{Pattern, ScriptStep, Task};
+use super::{FileStep, Pattern, Task};
 use crate::action::{Action, Crash, WRITES_PER_KEY};
 use crate::fill;
 use crate::trace::{FileAction, KEYS_PER_ROUND, Operation, Request, SavePlace};
@@ -34,7 +34,7 @@ macro_rules! fields {
 }
 
 /// The line of a step, without its default values.
-pub(super) fn write(step: &ScriptStep) -> String {
+pub(super) fn write(step: &FileStep) -> String {
     let fields = match &step.task {
         Task::Perform(action) => action_fields(action),
         Task::CheckLiveness {
@@ -134,7 +134,7 @@ fn perform(action: Action<String, Pattern>) -> Parsed<Task> {
 }
 
 /// Reads the step with this number. An error names the field and the remedy.
-pub(super) fn read(line: Value, number: usize) -> Parsed<ScriptStep> {
+pub(super) fn read(line: Value, number: usize) -> Parsed<FileStep> {
     let Value::Object(mut fields) = line else {
         return Err(r#"a step is an object such as {"do": "read", "node": "n1"}"#.to_owned());
     };
@@ -148,7 +148,7 @@ pub(super) fn read(line: Value, number: usize) -> Parsed<ScriptStep> {
     };
     line.take::<usize>("step")?;
     let returns: Vec<Return> = line.take("returns")?.unwrap_or_default();
-    let step = ScriptStep {
+    let step = FileStep {
         number,
         task: reader(&mut line)?,
         elapsed_ms: if *kind == "wait" {

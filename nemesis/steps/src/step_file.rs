@@ -1,7 +1,7 @@
-//! A script: the steps of a round in a form that people can read and write, and that `replay` can follow.
+//! A step file: the steps of a round in a form that people can read and write, and that `replay` can follow.
 //!
-//! A script names nodes by name, and messages by their link, their content and the step that sent them. `json` has
-//! the file format.
+//! Its actions name nodes by name, and messages by their link, their content and the step that sent them. `json` and `line`
+//! have the format.
 
 mod json;
 mod line;
@@ -15,7 +15,7 @@ use crate::trace::{Action, Conditions, Crash, Fate, Message, Operation, Outcome,
 
 /// The steps of a round, as in `steps.json`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Script {
+pub struct StepFile {
     /// A comment for readers.
     pub about: Option<String>,
     /// The nodes of the recorded run. Empty if the file names none.
@@ -32,13 +32,13 @@ pub struct Script {
     pub(crate) seed: Option<u64>,
     /// Whether the steps begin as soon as the nodes are ready.
     pub(crate) starts_cold: bool,
-    pub(crate) steps: Vec<ScriptStep>,
+    pub(crate) steps: Vec<FileStep>,
 }
 
-/// A script cannot be read, or does not suit the system. The message names the place and the remedy.
+/// A step file cannot be read, or does not suit the system. The message names the place and the remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct ScriptError(String);
+pub struct StepFileError(String);
 
 /// What a step needs from a descriptor.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ pub enum Demand<'a> {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ScriptStep {
+pub(crate) struct FileStep {
     /// The number by which other steps and messages to the user refer to this step.
     pub(crate) number: usize,
     pub(crate) task: Task,
@@ -85,9 +85,9 @@ pub(crate) struct Pattern {
     pub(crate) skip: usize,
 }
 
-impl Script {
-    /// The script that repeats a round. Steps are numbered from 1.
-    pub fn from_trace(trace: &Trace) -> Script {
+impl StepFile {
+    /// The step file that repeats a round. Steps are numbered from 1.
+    pub fn from_trace(trace: &Trace) -> StepFile {
         let name = |node: &usize| trace.nodes[*node].clone();
         let task = |index: usize| {
             let pattern = |&message: &usize| Pattern {
@@ -105,7 +105,7 @@ impl Script {
         let steps = trace.steps[..trace.lead_up()]
             .iter()
             .enumerate()
-            .map(|(index, step)| ScriptStep {
+            .map(|(index, step)| FileStep {
                 number: index + 1,
                 task: task(index),
                 elapsed_ms: matches!(step.action, Action::Wait { limit_ms: 1.., .. })
@@ -120,7 +120,7 @@ impl Script {
                     .collect(),
             });
         // As single steps, the check would lose its deliveries to shrinking, and then every program would stall.
-        let check = trace.liveness_check.as_ref().map(|check| ScriptStep {
+        let check = trace.liveness_check.as_ref().map(|check| FileStep {
             number: check.first_step + 1,
             task: Task::CheckLiveness {
                 nodes: check.nodes.iter().map(name).collect(),
@@ -130,7 +130,7 @@ impl Script {
             elapsed_ms: None,
             returns: Vec::new(),
         });
-        Script {
+        StepFile {
             about: None,
             nodes: trace.nodes.clone(),
             workload: None,
@@ -171,7 +171,7 @@ impl Script {
     }
 
     /// Checks the steps that need something in the descriptor. `problem` says why the system cannot meet a demand.
-    pub fn check_demands(&self, problem: impl Fn(Demand<'_>) -> Option<String>) -> Result<(), ScriptError> {
+    pub fn check_demands(&self, problem: impl Fn(Demand<'_>) -> Option<String>) -> Result<(), StepFileError> {
         for step in &self.steps {
             let demand = match step.action() {
                 Some(Action::Call { operation, .. }) => Demand::Call(operation),
@@ -179,20 +179,33 @@ impl Script {
                     name: request.name.clone(),
                     names_member: request.member.is_some(),
                 }),
-                _ => continue,
+                Some(
+                    Action::Propose { .. }
+                    | Action::Read { .. }
+                    | Action::Fill { .. }
+                    | Action::Deliver { .. }
+                    | Action::Duplicate { .. }
+                    | Action::Drop { .. }
+                    | Action::Wait { .. }
+                    | Action::Crash { .. }
+                    | Action::DeliverAndCutPower { .. }
+                    | Action::Hold { .. }
+                    | Action::Complete { .. },
+                )
+                | None => continue,
             };
             if let Some(problem) = problem(demand) {
-                return Err(ScriptError(format!("step {}: {problem}", step.number)));
+                return Err(StepFileError(format!("step {}: {problem}", step.number)));
             }
         }
         Ok(())
     }
 
-    /// Checks that the system, whose nodes are `nodes`, has every node that the script names.
-    pub fn check_nodes(&self, nodes: &[String]) -> Result<(), ScriptError> {
+    /// Checks that the system, whose nodes are `nodes`, has every node that the step file names.
+    pub fn check_nodes(&self, nodes: &[String]) -> Result<(), StepFileError> {
         for step in &self.steps {
             if let Some(name) = step.nodes().into_iter().find(|name| !nodes.contains(name)) {
-                return Err(ScriptError(format!(
+                return Err(StepFileError(format!(
                     "step {} names the node {name:?}, but the system's nodes are {}; correct the name, or run the \
                      system with the nodes for which the steps were written",
                     step.number,
@@ -224,7 +237,7 @@ impl Script {
     }
 
     fn actions(&self) -> impl Iterator<Item = &Action<String, Pattern>> {
-        self.steps.iter().filter_map(ScriptStep::action)
+        self.steps.iter().filter_map(FileStep::action)
     }
 }
 
@@ -244,7 +257,7 @@ fn overtaken_twins(trace: &Trace, step: usize, index: usize) -> usize {
     siblings.filter(is_twin).filter(is_held).count()
 }
 
-impl ScriptStep {
+impl FileStep {
     pub(crate) fn action(&self) -> Option<&Action<String, Pattern>> {
         match &self.task {
             Task::Perform(action) => Some(action),

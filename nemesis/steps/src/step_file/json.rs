@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Script, ScriptError, ScriptStep, line};
+use super::{FileStep, StepFile, StepFileError, line};
 use crate::trace::{Action, Conditions, Reliability};
 
 const VERSION: u64 = 1;
@@ -39,7 +39,7 @@ struct File {
     steps: Vec<Value>,
 }
 
-impl Script {
+impl StepFile {
     /// The content of `steps.json`.
     pub fn to_json(&self) -> String {
         let lines = Vec::from_iter(self.steps.iter().map(|step| format!("    {}", line::write(step))));
@@ -67,9 +67,9 @@ impl Script {
     }
 
     /// Reads the content of `steps.json`.
-    pub fn from_json(json: &str) -> Result<Script, ScriptError> {
+    pub fn from_json(json: &str) -> Result<StepFile, StepFileError> {
         let invalid = |error| {
-            ScriptError(format!(
+            StepFileError(format!(
                 "{error}; a file of steps looks like {{\"version\": {VERSION}, \"steps\": [...]}}"
             ))
         };
@@ -86,24 +86,24 @@ impl Script {
             return Err(invalid(serde::de::Error::custom(mistake)));
         }
         if let Some(version) = version.filter(|version| **version != VERSION) {
-            return Err(ScriptError(format!(
+            return Err(StepFileError(format!(
                 "the steps have format version {version}, but this program reads version {VERSION}; use the \
                  version of the program that wrote them"
             )));
         }
         let mut file: File = serde_json::from_str(json).map_err(invalid)?;
         if file.steps.is_empty() {
-            return Err(ScriptError(
+            return Err(StepFileError(
                 "\"steps\" is empty; begin with a \"propose\" step".to_owned(),
             ));
         }
         if file.reliability.is_some_and(|it| it.failed > it.replays) {
-            return Err(ScriptError(
+            return Err(StepFileError(
                 "\"reliability\" has more failures than replays; remove the field".to_owned(),
             ));
         }
         renumber(&mut file.steps)?;
-        let mut steps: Vec<ScriptStep> = Vec::new();
+        let mut steps: Vec<FileStep> = Vec::new();
         for line in file.steps {
             let next = steps.last().map_or(1, |step| step.number.saturating_add(1));
             let number = line["step"]
@@ -112,9 +112,9 @@ impl Script {
                 .unwrap_or(next);
             let step =
                 line::read(line, number).and_then(|step| check_references(&step, &steps).map(|()| step));
-            steps.push(step.map_err(|problem| ScriptError(format!("step {number}: {problem}")))?);
+            steps.push(step.map_err(|problem| StepFileError(format!("step {number}: {problem}")))?);
         }
-        Ok(Script {
+        Ok(StepFile {
             about: file.about,
             nodes: file.nodes,
             workload: file.workload,
@@ -130,7 +130,7 @@ impl Script {
 
 /// Numbers the steps by their position, if a step was inserted or moved and the numbers no longer rise. `sent_in` and
 /// `call` then still refer to the steps that have these numbers in the file.
-fn renumber(lines: &mut [Value]) -> Result<(), ScriptError> {
+fn renumber(lines: &mut [Value]) -> Result<(), StepFileError> {
     let (mut last, mut do_rise) = (0, true);
     for (position, line) in lines.iter().enumerate() {
         let number = line["step"].as_u64().unwrap_or(last + 1).min(u32::MAX.into());
@@ -149,7 +149,7 @@ fn renumber(lines: &mut [Value]) -> Result<(), ScriptError> {
             continue;
         };
         if positions.insert(old.to_string(), position).is_some() {
-            return Err(ScriptError(format!(
+            return Err(StepFileError(format!(
                 "two steps have the number {old}; a new step needs no \"step\""
             )));
         }
@@ -165,7 +165,7 @@ fn renumber(lines: &mut [Value]) -> Result<(), ScriptError> {
         };
         for number in references {
             let position = positions.get(&number.to_string()).ok_or_else(|| {
-                ScriptError(format!(
+                StepFileError(format!(
                     "\"{name}\" refers to step {number}, but no step has that number; correct it"
                 ))
             })?;
@@ -175,7 +175,7 @@ fn renumber(lines: &mut [Value]) -> Result<(), ScriptError> {
     Ok(())
 }
 
-fn check_references(step: &ScriptStep, earlier: &[ScriptStep]) -> Result<(), String> {
+fn check_references(step: &FileStep, earlier: &[FileStep]) -> Result<(), String> {
     let find = |number| {
         earlier
             .binary_search_by_key(&number, |step| step.number)
@@ -197,10 +197,7 @@ fn check_references(step: &ScriptStep, earlier: &[ScriptStep]) -> Result<(), Str
         } else {
             find(call)
         };
-        if !start
-            .and_then(ScriptStep::action)
-            .is_some_and(Action::starts_call)
-        {
+        if !start.and_then(FileStep::action).is_some_and(Action::starts_call) {
             return Err(format!(
                 "\"returns\" names step {call}, which is no earlier proposal, read or call; correct or remove \"returns\""
             ));

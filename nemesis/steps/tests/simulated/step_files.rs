@@ -1,6 +1,6 @@
 //! Scripts: their file format, their replay, and the shrinking that is built on both.
 
-use steps::{Action, Outcome, Script, Search, Stepper, replay, shrink};
+use steps::{Action, Outcome, Search, StepFile, Stepper, replay, shrink};
 
 use crate::cluster::Cluster;
 use crate::style::{BUGS, Bug, STYLES};
@@ -33,10 +33,10 @@ fn a_shrunk_violation_replays_from_its_file_with_other_keys_and_back_offs() {
             cluster.rounds_left = 15;
             let small = shrink(&found, &mut cluster);
             assert!(small.is_violation && small.steps.len() <= found.steps.len());
-            let script = Script::from_json(&Script::from_trace(&small).to_json()).unwrap();
-            assert_eq!(script, Script::from_trace(&small));
+            let file = StepFile::from_json(&StepFile::from_trace(&small).to_json()).unwrap();
+            assert_eq!(file, StepFile::from_trace(&small));
             let mut other = Cluster::new(style, Some(bug), 2);
-            replay(&script, &mut other).unwrap();
+            replay(&file, &mut other).unwrap();
             assert!(other.trace().is_violation, "{} {bug:?}", style.name);
         }
     }
@@ -61,18 +61,13 @@ fn shrinking_removes_the_crash_that_a_bug_does_not_need() {
 fn a_replay_differs_only_after_the_bug_is_fixed() {
     let (_, mut cluster) = find(STYLES[1], Bug::AcceptBelowPromise, 1, 30).unwrap();
     let found = cluster.trace().clone();
-    let script = Script::from_trace(&shrink(&found, &mut cluster));
+    let file = StepFile::from_trace(&shrink(&found, &mut cluster));
     assert_eq!(
-        replay(&script, &mut cluster).unwrap().first_difference().cloned(),
+        replay(&file, &mut cluster).unwrap().first_difference().cloned(),
         None
     );
     cluster.bug = None;
-    assert!(
-        replay(&script, &mut cluster)
-            .unwrap()
-            .first_difference()
-            .is_some()
-    );
+    assert!(replay(&file, &mut cluster).unwrap().first_difference().is_some());
     assert!(!cluster.trace().is_violation);
 }
 
@@ -83,7 +78,7 @@ fn a_replay_waits_for_a_message_that_a_timer_sent_without_a_wait() {
     let text =
         format!(r#"{{"steps": [{{"do": "propose", "node": "n3", "value": 7}}, {request}, {request}]}}"#);
     let mut cluster = Cluster::new(STYLES[1], None, 1);
-    let replayed = replay(&Script::from_json(&text).unwrap(), &mut cluster).unwrap();
+    let replayed = replay(&StepFile::from_json(&text).unwrap(), &mut cluster).unwrap();
     assert_eq!(replayed.first_failure(), None);
     assert_eq!(replayed.first_difference().unwrap().step, 3);
     assert!(matches!(cluster.trace().steps[2].action, Action::Wait { .. }));
@@ -91,8 +86,8 @@ fn a_replay_waits_for_a_message_that_a_timer_sent_without_a_wait() {
 }
 
 #[test]
-fn a_script_that_was_written_by_hand_needs_only_links_and_parts_of_texts() {
-    let script = Script::from_json(
+fn a_step_file_that_was_written_by_hand_needs_only_links_and_parts_of_texts() {
+    let file = StepFile::from_json(
         r#"{"steps": [
             {"do": "propose", "node": "n3", "value": 7},
             {"do": "deliver", "from": "n3", "to": "n0", "text": "Prepare"},
@@ -108,7 +103,7 @@ fn a_script_that_was_written_by_hand_needs_only_links_and_parts_of_texts() {
     )
     .unwrap();
     let mut cluster = Cluster::new(STYLES[1], None, 1);
-    let difference = replay(&script, &mut cluster)
+    let difference = replay(&file, &mut cluster)
         .unwrap()
         .first_difference()
         .cloned()
@@ -118,21 +113,20 @@ fn a_script_that_was_written_by_hand_needs_only_links_and_parts_of_texts() {
         "In step 7, n0 had not sent `Accepted` to n3."
     );
     assert_eq!(cluster.trace().calls[0].outcome, Outcome::Ok(7.into()));
-    assert!(script.check_nodes(&cluster.trace().nodes).is_ok());
+    assert!(file.check_nodes(&cluster.trace().nodes).is_ok());
     assert!(
-        script
-            .check_nodes(&["n3".to_owned()])
+        file.check_nodes(&["n3".to_owned()])
             .unwrap_err()
             .to_string()
             .starts_with("step 2 ")
     );
-    assert!(!script.cuts_power());
+    assert!(!file.cuts_power());
 }
 
 #[test]
 fn a_step_can_be_inserted_without_renumbering_the_others() {
-    let script = |[first, second, third]: [&str; 3], cause: usize| {
-        Script::from_json(&format!(
+    let file = |[first, second, third]: [&str; 3], cause: usize| {
+        StepFile::from_json(&format!(
             r#"{{"steps": [{{"step": 1, "do": "read", "node": "n1"}}, {{{first} "do": "wait", "node": "n1"}},
                 {{{second} "do": "read", "node": "n2"}},
                 {{{third} "do": "deliver", "from": "n2", "to": "n1", "sent_in": {cause},
@@ -140,14 +134,14 @@ fn a_step_can_be_inserted_without_renumbering_the_others() {
         ))
     };
     let numbered = ["", r#""step": 2,"#, r#""step": 3,"#];
-    assert_eq!(script(numbered, 2).unwrap(), script([""; 3], 3).unwrap());
-    let error = |result: Result<Script, steps::ScriptError>| result.unwrap_err().to_string();
-    assert!(error(script(numbered, 9)).contains("no step has that number"));
-    assert!(error(script([r#""step": 1,"#, "", ""], 1)).starts_with("two steps have the number 1"));
+    assert_eq!(file(numbered, 2).unwrap(), file([""; 3], 3).unwrap());
+    let error = |result: Result<StepFile, steps::StepFileError>| result.unwrap_err().to_string();
+    assert!(error(file(numbered, 9)).contains("no step has that number"));
+    assert!(error(file([r#""step": 1,"#, "", ""], 1)).starts_with("two steps have the number 1"));
 }
 
 #[test]
-fn an_error_in_a_script_names_the_step_and_the_field() {
+fn an_error_in_a_step_file_names_the_step_and_the_field() {
     for (step, field) in [
         (r#"{"do": "jump"}"#, "jump"),
         (r#"{"do": "propose", "node": "n1", "value": 0}"#, "value"),
@@ -173,7 +167,7 @@ fn an_error_in_a_script_names_the_step_and_the_field() {
         ),
     ] {
         let json = format!(r#"{{"steps": [{{"do": "read", "node": "n1"}}, {step}]}}"#);
-        let error = Script::from_json(&json).unwrap_err().to_string();
+        let error = StepFile::from_json(&json).unwrap_err().to_string();
         assert!(error.starts_with("step 2: ") && error.contains(field), "{error}");
     }
     for json in [
@@ -182,6 +176,6 @@ fn an_error_in_a_script_names_the_step_and_the_field() {
         r#"{"steps": []}"#,
         r#"{"version": 2, "steps": [{"do": "read", "node": "n1"}]}"#,
     ] {
-        assert!(Script::from_json(json).is_err(), "{json}");
+        assert!(StepFile::from_json(json).is_err(), "{json}");
     }
 }
