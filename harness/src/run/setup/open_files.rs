@@ -6,10 +6,11 @@ use anyhow::{Context, Result, ensure};
 use descriptor::Operations;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
-/// Files of the harness itself, including the pipes during the start of a node.
-const FILES_OF_HARNESS: u64 = 64;
-/// Logs, pipes and namespaces.
-const FILES_PER_NODE: u64 = 8;
+/// Files of the harness itself, including the pipes during the start of a node, and the raw sockets of the clients'
+/// endpoint.
+const FILES_OF_HARNESS: u64 = 66;
+/// Logs, pipes, namespaces, and the two raw sockets with which the switch notices refused loopback calls.
+const FILES_PER_NODE: u64 = 10;
 /// The pipes of a client program. Other clients have one connection.
 const FILES_PER_PROGRAM: u64 = 3;
 /// The usual soft limit.
