@@ -9,7 +9,7 @@ use crate::plan::config::{Origin, RunConfig, StepsChoice, parse_consistency};
 use crate::plan::stepping::{Unstepped, fallback};
 use crate::plan::workload::section;
 use crate::recorder::Recorder;
-use crate::run::stepped::{Trial, trial};
+use crate::run::stepped::{Trial, explain_shortfall, trial};
 use anyhow::{Context, Result};
 use checker::{Consistency, Model};
 use results::text::visible;
@@ -34,7 +34,7 @@ pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
     }
     match tokio::task::block_in_place(|| play(target, testbed, workload)) {
         Ok(trial) => {
-            describe(&trial, report);
+            describe(&trial, testbed, report);
             if trial.has_grpc && target.system.proto.is_empty() {
                 report.note(&super::hints::grpc::for_missing_proto(&target.system.dir));
             }
@@ -107,14 +107,14 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
     played
 }
 
-fn describe(trial: &Trial, report: &mut Report) {
+fn describe(trial: &Trial, testbed: &Testbed, report: &mut Report) {
     let search = &trial.report;
     report.pass("the nodes become idle with held messages and virtual time");
     let summary = visible(&search.summary(), 300);
     if trial.has_finding {
         report.note("a stepped round has already ended in a violation or a crash; `harness test` shows it");
     } else if let Some(shortfall) = search.sufficiency().shortfall() {
-        let reason = search.explain(shortfall);
+        let reason = explain_shortfall(search, shortfall, &testbed.cluster);
         return match (search.log, search.sufficiency().needs_rounds()) {
             (Some(_), true) => report.note(&format!("so far, {reason}; `harness test` tries for longer")),
             // Many stores have no leader that could change.

@@ -220,7 +220,7 @@ impl SteppedRounds<'_> {
         {
             log::println(&format!(
                 "note: the run continues with timed faults, because {}",
-                report.explain(shortfall)
+                explain_shortfall(&report, shortfall, self.cluster)
             ));
         }
         let end = Some(hunt.end());
@@ -304,6 +304,16 @@ impl SteppedRounds<'_> {
         ensure!(!self.stepping.is_whole_run, "cannot step the nodes: {obstacle}");
         fall_back(&self.spec.recorder, obstacle, has_begun);
         Ok(())
+    }
+}
+
+/// Like [`SearchReport::explain`], but if the messages are missing because they went to localhost, says so.
+pub fn explain_shortfall(report: &SearchReport, shortfall: Shortfall, cluster: &Cluster) -> String {
+    let loopback_call = || tokio::runtime::Handle::current().block_on(cluster.loopback_call(false));
+    if shortfall == Shortfall::NoMessages && tokio::task::block_in_place(loopback_call).is_some() {
+        "no message between the nodes was seen: the descriptor lacks `localhost = true`".to_owned()
+    } else {
+        report.explain(shortfall)
     }
 }
 

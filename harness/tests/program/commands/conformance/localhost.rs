@@ -97,3 +97,16 @@ fn calls_to_own_ports_and_to_absent_services_need_no_key() {
         assert!(!text.contains(KEY), "{text}");
     });
 }
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_the_turn_to_timed_faults_names_the_key() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    place.write("forwarding.py", include_str!("forwarding.py"));
+    let path = place.write("system.toml", &forwarding("localhost", ""));
+    let options = "--steps on --nemesis partition --time-limit 30 --rate 10 --recovery-time 200ms";
+    let text = words_of_test(&place, &format!("{path} {options}"));
+    let note = "timed faults, because no message between the nodes was seen: the descriptor lacks `localhost";
+    assert!(text.contains(note) && !text.contains("Unix sockets"), "{text}");
+}
