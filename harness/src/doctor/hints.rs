@@ -192,7 +192,7 @@ fn for_port(address: &str, listening: &BTreeSet<SocketAddr>, setting: &str) -> S
         .map_or(listening.iter().all(is_loopback), |it| is_loopback(it));
     let first = same_port.first().copied().or(listening.first());
     if let Some(loopback) = first.filter(|_| is_unreachable && !address.starts_with("127.")) {
-        return for_loopback(loopback);
+        return for_loopback(loopback, listening);
     }
     let all: Vec<String> = listening.iter().map(SocketAddr::to_string).collect();
     let all = all.join(", ");
@@ -207,17 +207,21 @@ fn for_port(address: &str, listening: &BTreeSet<SocketAddr>, setting: &str) -> S
 }
 
 /// Hint for a node that listens only on localhost, with the descriptor lines that make it reachable.
-fn for_loopback(listener: &SocketAddr) -> String {
-    let port = listener.port().to_string();
+fn for_loopback(listener: &SocketAddr, listening: &BTreeSet<SocketAddr>) -> String {
+    let port = listener.port();
     // Assume that this is the first node, and that the others have the next ports.
-    let template = match port.split_at(port.len() - 1) {
-        (prefix, "0") => format!("{prefix}{{index0}}"),
-        (prefix, "1") => format!("{prefix}{{index}}"),
-        _ => port.clone(),
+    let template = |port: u16| match port % 10 {
+        0 => format!("\"{}{{index0}}\"", port / 10),
+        1 => format!("\"{}{{index}}\"", port / 10),
+        _ => format!("\"{port}\""),
     };
+    // The other nodes reach only listed ports. A port with another last digit may be a random one.
+    let others = listening.iter().map(SocketAddr::port);
+    let others = BTreeSet::from_iter(others.filter(|other| *other != port && other % 10 == port % 10));
+    let templates = Vec::from_iter([port].into_iter().chain(others).map(template)).join(", ");
     format!(
         "the node listens at {listener}, which is unreachable from outside the node. To run it unchanged, \
-         list the ports of each node, which must differ:\n[node]\nlocalhost = true\nports = [\"{template}\"]"
+         list the ports of each node, which must differ:\n[node]\nlocalhost = true\nports = [{templates}]"
     )
 }
 
@@ -424,11 +428,20 @@ fn for_status(status: u16, expects_null: bool) -> Option<&'static str> {
 
 /// Hint for a response that means ok, but has no value where its rule expects one.
 fn for_missing_value(mismatch: &Mismatch<'_>) -> Option<String> {
-    let Some(document) = http_body(&mismatch.exchange.received) else {
-        return Some(
+    let received = &mismatch.exchange.received;
+    let document = if mismatch.is_text {
+        serde_json::from_slice(received).ok()
+    } else {
+        http_body(received)
+    };
+    let Some(document) = document else {
+        let hint = if mismatch.is_text || received.starts_with(b"HTTP/") {
             "the body is not JSON, so `value` cannot point into it; use a group in `match` instead"
-                .to_owned(),
-        );
+        } else {
+            // The rules of RESP have no `match`.
+            "the pointer in `value` matches nothing in this reply: correct it. For the whole reply, set value = \"\""
+        };
+        return Some(hint.to_owned());
     };
     let expected = match mismatch.expected {
         Expected::Ok(expected) => expected.as_slice(),

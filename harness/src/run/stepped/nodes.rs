@@ -57,6 +57,8 @@ pub struct Nodes<'a> {
     is_cold: bool,
     timing: Timing,
     contents: RefCell<Contents>,
+    /// Whether a message before the last reset was gRPC.
+    had_grpc: bool,
     pub spinners: RefCell<Spinners>,
     bytecode: BytecodeWatch,
 }
@@ -82,6 +84,7 @@ impl<'a> Nodes<'a> {
             wall_time_s: 0,
             errors: vec![Vec::new(); cluster.nodes().len()],
             contents: RefCell::default(),
+            had_grpc: false,
             bytecode: BytecodeWatch::default(),
             spinners: RefCell::new(Spinners::new(cluster.nodes(), cluster.first_start_work())),
             logs: cluster.nodes().iter().map(follow).collect(),
@@ -103,7 +106,7 @@ impl<'a> Nodes<'a> {
         self.watchers.clear();
         self.cluster.check_view()?;
         self.network.clear();
-        self.contents.take();
+        self.had_grpc |= self.contents.take().has_grpc();
         (0..self.logs.len()).for_each(|node| self.spinners.get_mut().forget(node));
         self.logged_bytes = 0;
         self.wall_time_s = self.clocks.begin_round(seed, conditions.wall_time_s);
@@ -372,9 +375,9 @@ impl<'a> Nodes<'a> {
         events
     }
 
-    /// Whether the nodes have called each other with gRPC since their last reset.
+    /// Whether the nodes have called each other with gRPC in any round.
     pub fn use_grpc(&self) -> bool {
-        self.contents.borrow().has_grpc()
+        self.had_grpc || self.contents.borrow().has_grpc()
     }
 
     pub fn content(&self, sent: &SentMessage) -> Content {
