@@ -30,6 +30,7 @@ mod faults;
 mod ground;
 pub mod groups;
 mod isolation;
+mod likely_cause;
 mod losses;
 mod mistakes;
 mod nemesis;

@@ -149,7 +149,7 @@ impl<'a> Story<'a> {
             );
             match it.passes_needed() {
                 _ if it.failed == it.replays => format!("{rate}."),
-                Some(needed) => format!("{rate}, so a test replays it {needed} times."),
+                Some(needed) => format!("{rate}, so a test replays them {needed} times."),
                 None => format!("{rate}, which is too seldom for a regression test."),
             }
         });

@@ -55,7 +55,7 @@ impl Results {
     /// Explains the list of [`set_aside_items`](Results::set_aside_items).
     pub(crate) fn set_aside_legend(&self) -> &'static str {
         if self.conclusion.set_aside.iter().any(|it| it.is_doubt) {
-            "these observations prove nothing, but a doubt (?) may be a bug."
+            "these observations prove nothing, but a doubt (marked with ?) may be a bug."
         } else {
             "these observations do not affect the verdict."
         }

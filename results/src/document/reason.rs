@@ -197,7 +197,16 @@ fn of_missing_evidence(checked: Checked<'_>, failed: &[&Rule]) -> ReasonGiven {
     let (first, failed) = (failed[0], unhealed_first(checked, failed));
     let unhealed = unhealed_sentence(checked.history, checked.coverage);
     let mut detail = Vec::from_iter(failed.iter().map(|rule| rule.sentence()));
-    detail.push(format!("No violation was found in {}.", operations(checked)));
+    let tally = &checked.coverage.operations;
+    let limit = if 2 * tally.ok < tally.total() {
+        format!(", but only {} succeeded", text::count(tally.ok))
+    } else {
+        String::new()
+    };
+    detail.push(format!(
+        "No violation was found in {}{limit}.",
+        operations(checked)
+    ));
     let is_limit = first.rule == CHECKER_FINISHED;
     // A limit of the checker must not be the headline of a stall.
     let stall = failed
@@ -326,7 +335,7 @@ fn stall_advice(stall: &steps::StallNote) -> String {
     } else {
         if stall.follows_restart {
             sentences.push(
-                "If a restarted node first has to recover from its peers by design, these restarts are too many failures. \
+                "If a restarted node recovers from its peers by design, these restarts may exceed its fault model. \
                  Then test twice: with --nemesis partition, which searches without restarts, and with --steps off --nemesis \
                  kill:one, which restarts one node at a time but has no stepped rounds.",
             );

@@ -59,6 +59,9 @@ pub fn explanation(results: &Results) -> Vec<Block<'_>> {
     if let Some(place) = place.filter(|_| !introduction.is_empty()) {
         blocks.insert(place, Block::Text(vec![introduction.join(" ")]));
     }
+    if let Some(cause) = results.likely_cause() {
+        blocks.insert(crash_blocks, Block::text([cause]));
+    }
     // A finding is more urgent than the evidence that did not count.
     let place = if results.verdict == Outcome::Valid {
         0
@@ -166,7 +169,7 @@ fn missing_evidence(results: &Results) -> Vec<Block<'_>> {
         Block::list("Missing evidence:", "✕", failed.map(|rule| &rule.value)),
     ];
     for advice in &results.advice {
-        blocks.push(Block::text(advice.sentences()));
+        blocks.push(Block::text(results.further_sentences(advice)));
         for edit in &advice.edits {
             let lines = [&edit.text, &edit.condition].into_iter();
             let title = line(&format!("{}:", edit.place));

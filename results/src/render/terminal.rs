@@ -248,7 +248,7 @@ impl Screen {
         if results.stepped_finding().is_some() && results.files.contains_key("steps") {
             self.labelled(
                 "steps",
-                &format!("{directory}/{STEPS_FILE}, a regression test for --schedule"),
+                &format!("{directory}/{STEPS_FILE}, which --schedule plays again"),
             );
             // Steps are deterministic, so one replay is enough.
             self.command("replay", &replay[..2]);

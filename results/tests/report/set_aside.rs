@@ -22,7 +22,7 @@ fn isolated_doubts_keep_a_run_valid_and_are_in_every_output() {
     let (results, summary, page) = render(&with_doubts(&["n1", "n2", "n1"]));
     assert_eq!(results.verdict, Outcome::Valid, "{summary}");
     assert!(results.reason.sentence.ends_with("But 3 doubts remain."));
-    let title = "   Set aside: these observations prove nothing, but a doubt (?) may be a bug.";
+    let title = "   Set aside: these observations prove nothing, but a doubt (marked with ?) may be a bug.";
     assert_eq!(summary.lines().nth(3), Some(title), "{summary}");
     crate::terms::assert_linked(&page);
     assert!(summary.contains("(2 times)") && !page.contains("<b></dd>"));

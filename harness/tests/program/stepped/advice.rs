@@ -209,6 +209,11 @@ fn soak_nodes_that_recover_from_their_peers_pass_both_advised_runs() {
     let test = raft(&place, &program, &[]);
     let search = "--time-limit 5m --round-limit 8 --jobs 1 --seed 1 --fail-fast --no-shrink";
     let text = place.expect_words(2, &format!("{test} --steps only {search}"));
+    let cause = "Before the stall, the harness crashed and restarted n";
+    assert!(
+        text.contains(cause) && place.read("report.html").contains(cause),
+        "{text}"
+    );
     let without_restarts = find(r"with (--nemesis \S+), which searches without restarts", &text);
     let one_at_a_time = find(r"with (--steps [^,]+), which .*? has no stepped rounds", &text);
     let text = place.expect_words(0, &format!("{test} --steps only {search} {without_restarts}"));
@@ -328,4 +333,22 @@ fn soak_a_higher_time_limit_allows_the_replays_that_a_step_file_needs() {
     let needed = find(r"10 replays passed, but (\d+) are needed", &text);
     let text = place.expect_words(0, &format!("{test} --time-limit 5m"));
     assert!(text.contains(&format!("{needed} replays passed")), "{text}");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn unmatched_results_are_named_before_the_missing_evidence_and_get_all_their_rules() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let test = raft(&place, &[], &[("'VALUE (", "'VAL ("), ("\"NOTHING\"", "\"NIL\"")]);
+    let options = "--steps off --nemesis none --rate 100 --op-limit 400 --recovery-time 1s";
+    let text = place.expect_words(2, &format!("{test} {options}"));
+    for output in [text, place.read("report.html")] {
+        let (cause, _) = output.split_once("Missing").unwrap();
+        assert!(cause.contains("(the TOML file), and not the system"), "{output}");
+        assert!(
+            output.contains("^VALUE") && output.contains("^NOTHING"),
+            "{output}"
+        );
+    }
 }

@@ -41,8 +41,15 @@ pub fn missing_rules(run: &Run<'_>) -> Option<AdviceRow> {
     groups.sort_by_cached_key(|_, group| Reverse(group.count));
     let mut advice = AdviceRow::new("unmatched-responses", "", "these rules at the end of `answers`");
     let (mut names, mut operations) = (Vec::new(), 0);
+    // With a rule for its results, a function works, and its other responses can be understood too.
+    let will_work = |function: &str| {
+        let mut own = groups.iter().take(RULES_MAX).filter(|(key, _)| key.0 == function);
+        own.any(|(_, group)| suggest(run, function, group, false).is_some_and(|it| it.is_ok))
+    };
     for ((function, _), group) in groups.iter().take(RULES_MAX) {
-        let Some(suggestion) = suggest(run, function, group) else {
+        let suggestion = suggest(run, function, group, false);
+        let Some(suggestion) = suggestion.or_else(|| suggest(run, function, group, will_work(function)))
+        else {
             continue;
         };
         if suggestion.is_ok {
@@ -67,11 +74,11 @@ pub fn missing_rules(run: &Run<'_>) -> Option<AdviceRow> {
 }
 
 /// The rule for a group, unless the run shows that the rule is false or useless.
-fn suggest(run: &Run<'_>, function: &str, group: &Group) -> Option<Suggestion> {
+fn suggest(run: &Run<'_>, function: &str, group: &Group, will_work: bool) -> Option<Suggestion> {
     let has_result = functions::returns(function) == Returns::Required;
     // A rule for empty objects does not show that there is one for results.
     let mut successes = run.successes().filter(|it| !(has_result && it.output.is_null()));
-    let has_worked = successes.any(|it| run.history.function_name(it) == function);
+    let has_worked = will_work || successes.any(|it| run.history.function_name(it) == function);
     let suggestion = group.response.suggest(&Request {
         is_read: functions::is_read_only(function),
         has_result,

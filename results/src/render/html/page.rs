@@ -276,6 +276,20 @@ impl Page<'_> {
         (!sentences.is_empty()).then(|| sentences.join(" "))
     }
 
+    /// How to get the missing evidence, with the edits of the descriptor.
+    fn advice(&self) -> Vec<String> {
+        let is_shown = self.results.ground() == Ground::MissingEvidence;
+        let mut sentences = Vec::new();
+        for advice in self.results.advice.iter().filter(|_| is_shown) {
+            sentences.extend(self.results.further_sentences(advice));
+            let edits = advice.edits.iter();
+            sentences.extend(
+                edits.map(|it| visible(&format!("{}: `{}` {}", it.place, it.text, it.condition), 600)),
+            );
+        }
+        sentences
+    }
+
     /// The figures that do not qualify the verdict. They include the circumstances that a [`Scope`] has no room for.
     fn statistics(&self) -> Vec<String> {
         let (mut sentences, above) = (self.results.circumstances(), self.results.conditions());

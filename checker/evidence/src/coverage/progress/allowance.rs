@@ -69,7 +69,7 @@ impl Allowance {
         let failover = match &self.source {
             Source::Declared(failover) => format!("the {}", failover.describe()),
             Source::Measured => format!("two measured election timeouts ({failover_s:.1} s)"),
-            Source::Assumed => format!("the {failover_s:.1} s that a failover may take without failover_ms"),
+            Source::Assumed => format!("the default time for a failover ({failover_s:.1} s)"),
             Source::NoLeader => return "the client's timeout".to_owned(),
         };
         format!("{failover} and the client's timeout")

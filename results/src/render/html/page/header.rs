@@ -171,7 +171,7 @@ fn no_quorum(data: &Run<'_>) -> Tile {
     let on_and_off_ns = data.coverage.quorum_on_and_off_ns();
     if on_and_off_ns > 0 {
         note = if data.coverage.no_quorum.is_empty() {
-            "but ".to_owned()
+            "apart from flapping: ".to_owned()
         } else {
             note + "; "
         };
