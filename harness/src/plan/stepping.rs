@@ -112,7 +112,7 @@ impl Stepping {
             bail!("stepped rounds need {obstacle} (`harness docs stepped-rounds`)");
         }
         if let Task::Replay(step_file) = &task {
-            step_file.check_demands(|demand| demands::problem(inputs.system, inputs.chosen, &demand))?;
+            step_file.check_actions(|action| demands::problem(inputs.system, inputs.chosen, action))?;
         }
         Ok(Ok(Stepping {
             is_whole_run: matches!(task, Task::Replay(_)) || config.steps == StepsChoice::Only,

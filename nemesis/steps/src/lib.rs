@@ -46,7 +46,7 @@ pub use shrink::{
     Clusters, FewerSteps, TrialResult, anomalies, repeat, repeat_quickly, shrink, shrink_and_report,
     test_anomalies,
 };
-pub use step_file::{Demand, StepFile, StepFileError};
+pub use step_file::{StepFile, StepFileError};
 pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
 pub use trace::{
     Anomaly, Call, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome, Step, Trace,

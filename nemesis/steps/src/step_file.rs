@@ -10,8 +10,7 @@ use serde_json::Value;
 
 use crate::action::Subject;
 use crate::content::Content;
-use crate::stepper::RequestKind;
-use crate::trace::{Action, Conditions, Crash, Fate, Message, Operation, Outcome, Reliability, Trace};
+use crate::trace::{Action, Conditions, Crash, Fate, Message, Outcome, Reliability, Trace};
 
 /// The steps of a round, as in `steps.json`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,15 +38,6 @@ pub struct StepFile {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct StepFileError(String);
-
-/// What a step needs from a descriptor.
-#[derive(Debug)]
-pub enum Demand<'a> {
-    /// The function of a store.
-    Call(&'a Operation),
-    /// A request of the operator.
-    Request(RequestKind),
-}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FileStep {
@@ -170,31 +160,13 @@ impl StepFile {
         results.any(|(_, value)| !value.is_null() && !value.as_i64().is_some_and(|it| own.contains(&it)))
     }
 
-    /// Checks the steps that need something in the descriptor. `problem` says why the system cannot meet a demand.
-    pub fn check_demands(&self, problem: impl Fn(Demand<'_>) -> Option<String>) -> Result<(), StepFileError> {
+    /// Checks that the system can perform each step. `problem` says why it cannot perform an action.
+    pub fn check_actions(
+        &self,
+        problem: impl Fn(&Action<&String, ()>) -> Option<String>,
+    ) -> Result<(), StepFileError> {
         for step in &self.steps {
-            let demand = match step.action() {
-                Some(Action::Call { operation, .. }) => Demand::Call(operation),
-                Some(Action::Operate { request, .. }) => Demand::Request(RequestKind {
-                    name: request.name.clone(),
-                    names_member: request.member.is_some(),
-                }),
-                Some(
-                    Action::Propose { .. }
-                    | Action::Read { .. }
-                    | Action::Fill { .. }
-                    | Action::Deliver { .. }
-                    | Action::Duplicate { .. }
-                    | Action::Drop { .. }
-                    | Action::Wait { .. }
-                    | Action::Crash { .. }
-                    | Action::DeliverAndCutPower { .. }
-                    | Action::Hold { .. }
-                    | Action::Complete { .. },
-                )
-                | None => continue,
-            };
-            if let Some(problem) = problem(demand) {
+            if let Some(problem) = step.action().and_then(|it| problem(&it.map(|node| node, |_| ()))) {
                 return Err(StepFileError(format!("step {}: {problem}", step.number)));
             }
         }

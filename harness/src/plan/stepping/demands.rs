@@ -5,18 +5,30 @@ use crate::plan::workload::Chosen;
 use checker::Model;
 use descriptor::System;
 use serde_json::Value;
-use steps::{Attempt, Demand, MemberStep, Operation, RequestKind};
+use steps::{Action, Attempt, MemberStep, Operation, Request};
 
 /// The reason why a step is impossible, with the remedy.
-pub fn problem(system: &System, chosen: &Chosen, demand: &Demand<'_>) -> Option<String> {
-    match demand {
-        Demand::Call(operation) => {
+pub fn problem(system: &System, chosen: &Chosen, action: &Action<&String, ()>) -> Option<String> {
+    use Action::{
+        Call, Complete, Crash, Deliver, DeliverAndCutPower, Drop, Duplicate, Fill, Hold, Operate, Propose,
+        Read, Wait,
+    };
+    match action {
+        Call { operation, .. } => {
             call_problem(chosen, operation).or_else(|| retry_problem(system, chosen, operation))
         }
-        _ if chosen.kind.model == Model::Decree => {
+        Fill { .. } | Operate { .. } if chosen.kind.model == Model::Decree => {
             Some("a decree has no \"fill\" and no \"operate\"; remove the step".to_owned())
         }
-        Demand::Request(request) => request_problem(system, request),
+        Operate { request, .. } => request_problem(system, request),
+        Propose { .. }
+        | Read { .. }
+        | Fill { .. }
+        | Wait { .. }
+        | Crash { .. }
+        | Hold { .. }
+        | Complete { .. } => None,
+        Deliver { .. } | Duplicate { .. } | Drop { .. } | DeliverAndCutPower { .. } => None,
     }
 }
 
@@ -29,7 +41,7 @@ fn retry_problem(system: &System, chosen: &Chosen, operation: &Operation) -> Opt
     })
 }
 
-fn request_problem(system: &System, request: &RequestKind) -> Option<String> {
+fn request_problem(system: &System, request: &Request<&String>) -> Option<String> {
     let name = &request.name;
     let own = system.operator_requests.iter().find(|it| it.name == *name);
     let needs_member = match (MemberStep::named(name), own) {
@@ -45,7 +57,7 @@ fn request_problem(system: &System, request: &RequestKind) -> Option<String> {
         }
     };
     let article = if needs_member { "a" } else { "no" };
-    (needs_member != request.names_member).then(|| format!("{name:?} takes {article} \"member\""))
+    (needs_member != request.member.is_some()).then(|| format!("{name:?} takes {article} \"member\""))
 }
 
 /// The reason why a workload cannot perform an operation of a step file.

@@ -56,6 +56,21 @@ fn a_step_file_of_the_wrong_form_is_not_taken_for_a_schedule_of_faults() {
 }
 
 #[test]
+fn a_decree_refuses_the_steps_of_a_key_value_store() {
+    let place = Place::new();
+    for step in [
+        r#"{"do": "fill", "nodes": ["n1"], "count": 2}"#,
+        r#"{"do": "operate", "node": "n1", "request": "join"}"#,
+        r#"{"do": "call", "node": "n1", "f": "read"}"#,
+    ] {
+        let file = place.write("steps.json", &format!(r#"{{"steps": [{step}]}}"#));
+        let text = err(&place.run(&["test", "--schedule", &file]));
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(text.contains("step 1: a decree has no"), "{text}");
+    }
+}
+
+#[test]
 #[ignore = "needs namespaces, Go"]
 fn gob_is_decoded_on_connections_from_before_the_round_and_to_the_sender_itself() {
     test_support::require(&[NAMESPACES, GO]);
