@@ -27,6 +27,8 @@ const READ_PATHS_MAX: usize = 100_000;
 #[derive(Debug)]
 pub struct NodeFiles {
     nodes: Mutex<Vec<Node>>,
+    /// The Python modules of programs whose node is unknown.
+    unassigned: Mutex<Node>,
     shared_file: Mutex<Option<PathBuf>>,
     /// The directory in which a tracer keeps the copies of named paths, below their absolute paths.
     copies: Option<PathBuf>,
@@ -76,6 +78,7 @@ impl NodeFiles {
                 })
                 .collect(),
             ),
+            unassigned: Mutex::default(),
             shared_file: Mutex::default(),
             copies,
         }
@@ -84,10 +87,7 @@ impl NodeFiles {
     /// Notes a call of a node, before the kernel executes it.
     pub(crate) fn note(&self, node: usize, target: &Target, root: &Arc<RootDir>, is_in_view: bool) {
         let (node, path, effect) = (&mut lock(&self.nodes)[node], &target.path, target.effect);
-        if effect != Effect::Read && node.compiled.len() < FILES_MAX {
-            node.compiled
-                .extend(bytecode::source_directory(path).map(Path::to_owned));
-        }
+        node.note_bytecode(target);
         if is_runtime_file(path) || is_lock_name(path) {
             return;
         }
@@ -115,6 +115,11 @@ impl NodeFiles {
                 node.is_working && !effect.opens_with(libc::O_APPEND) && !is_log_name(path);
             node.root = Some(Arc::clone(root));
         }
+    }
+
+    /// Notes a call of a program whose node is unknown, only for [`NodeFiles::uncompiled_directories`].
+    pub(crate) fn note_unassigned(&self, target: &Target) {
+        lock(&self.unassigned).note_bytecode(target);
     }
 
     /// Call this before each step, when the nodes are idle.
@@ -158,6 +163,7 @@ impl NodeFiles {
     }
 
     pub(crate) fn forget_round(&self) {
+        lock(&self.unassigned).compiled.clear();
         for node in lock(&self.nodes).iter_mut() {
             (node.is_working, node.root) = (false, None);
             node.written.clear();
@@ -167,6 +173,15 @@ impl NodeFiles {
 
     /// See [`crate::Cluster::uncompiled_directories`]. `own` has the directories of the program itself.
     pub(crate) fn uncompiled_directories(&self, own: &[PathBuf]) -> Vec<PathBuf> {
+        // The reads of these programs may be untraced, so all modules of their directories count.
+        let unassigned = Vec::from_iter(lock(&self.unassigned).compiled.iter().map(|it| self.original(it)));
+        let entries = unassigned
+            .iter()
+            .filter_map(|it| it.read_dir().ok())
+            .flatten()
+            .flatten();
+        let is_source = |path: &Path| path.extension().is_some_and(|it| it == "py");
+        let listed = entries.map(|it| it.path()).filter(|path| is_source(path));
         let nodes = lock(&self.nodes);
         let compiled = nodes.iter().flat_map(|it| &it.compiled);
         let compiled: HashSet<PathBuf> = compiled.map(|it| self.original(it)).collect();
@@ -175,10 +190,10 @@ impl NodeFiles {
             .filter(|it| !it.compiled.is_empty())
             .flat_map(|it| &it.read);
         let sources = read
-            .filter(|path| path.extension().is_some_and(|it| it == "py"))
+            .filter(|path| is_source(path))
             .map(|path| self.original(path))
             .filter(|path| path.parent().is_some_and(|it| compiled.contains(it)));
-        bytecode::directories_to_compile(sources.collect(), own)
+        bytecode::directories_to_compile(sources.chain(listed).collect(), own)
     }
 
     /// The user's path for a path that may lead into the copies of named paths.
@@ -237,6 +252,13 @@ impl NodeFiles {
 }
 
 impl Node {
+    fn note_bytecode(&mut self, target: &Target) {
+        if target.effect != Effect::Read && self.compiled.len() < FILES_MAX {
+            self.compiled
+                .extend(bytecode::source_directory(&target.path).map(Path::to_owned));
+        }
+    }
+
     fn state(&self) -> impl Iterator<Item = (&PathBuf, &Written)> {
         self.written
             .iter()

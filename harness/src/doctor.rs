@@ -10,6 +10,7 @@
 
 mod agreement;
 mod custom_script;
+mod empty_object;
 mod experiments;
 mod failover;
 mod faults;
@@ -30,6 +31,8 @@ mod script;
 mod session;
 mod stepped;
 mod testbed;
+mod unserved;
+mod working_dir;
 
 pub use first_hint::first_hint;
 pub use report::Report;
@@ -41,7 +44,7 @@ use crate::run::monitors::agreement::AgreementMonitor;
 use anyhow::{Result, bail};
 use checker::{Capability, Consistency};
 use cluster::network::Addressing;
-use cluster::{Capabilities, Need, Placement, Site, StartError};
+use cluster::{Capabilities, Need, Placement, Site, StartError, Started};
 use descriptor::{NodeInfo, ServedBy, System};
 use futures_util::future::join_all;
 use missing_rules::MissingRules;
@@ -50,7 +53,6 @@ use private_views::PrivateViews;
 use report::{Evidence, format_duration};
 use session::{Session, Workload};
 use std::cell::Cell;
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -273,7 +275,14 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
         return Ok(());
     }
     testbed.ready_at = Instant::now();
-    report_unlisted_ports(&testbed, report).await;
+    if let Some(advice) = crate::run::bytecode::for_start(&testbed.cluster) {
+        report.note(&advice);
+    }
+    for (node, port) in localhost::unlisted_ports(&testbed.cluster).await {
+        report.note(&format!(
+            "{node} also listens on port {port}; add it to `ports` if other nodes use it"
+        ));
+    }
     let mut missing_rules = MissingRules::default();
     let working_session = check_workloads(target, &mut testbed, report, &mut missing_rules).await?;
     let lacks_localhost = localhost::check(&testbed, report).await;
@@ -343,30 +352,6 @@ async fn check_failover(
     missing_rules.extend(&session.missing_rules);
     testbed.cluster.stop_all().await;
     Ok(())
-}
-
-/// Reports listening ports that the descriptor does not list. With `localhost = true`, other nodes cannot
-/// reach them.
-async fn report_unlisted_ports(testbed: &Testbed, report: &mut Report) {
-    let cluster = &testbed.cluster;
-    for node in cluster
-        .layout()
-        .iter()
-        .filter(|_| cluster.system().node.is_on_localhost)
-    {
-        let ports: BTreeSet<u16> = cluster
-            .listening(&node.name)
-            .await
-            .iter()
-            .map(|it| it.port())
-            .collect();
-        for port in ports.iter().filter(|port| !node.ports.contains(port)) {
-            report.note(&format!(
-                "{} also listens on port {port}; add it to `ports` if other nodes use it",
-                node.name
-            ));
-        }
-    }
 }
 
 async fn report_spins(testbed: &Testbed, report: &mut Report) {
@@ -530,6 +515,9 @@ async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
             testbed.report_start(report, node, "is ready", start);
         }
         if !starts.iter().all(|(_, start)| start.is_ok()) {
+            if let Some(hint) = node_count_hint(testbed, &starts) {
+                report.hint(&hint);
+            }
             return false;
         }
         launch.report(report);
@@ -540,4 +528,23 @@ async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
         return false;
     }
     true
+}
+
+/// The hint for a descriptor without `nodes` if one of the last nodes exits. The first exit ends all starts, so the number
+/// of nodes that would work is unknown.
+fn node_count_hint(testbed: &Testbed, starts: &[(String, Result<Started, StartError>)]) -> Option<String> {
+    let cluster = &testbed.cluster;
+    let has_exited = |node: &String| {
+        starts
+            .iter()
+            .any(|(name, start)| name == node && matches!(start, Err(StartError::Exited { .. })))
+    };
+    let earlier = cluster.nodes().iter().position(has_exited)?;
+    let total = cluster.nodes().len();
+    (earlier >= 3 && cluster.system().default_nodes().is_empty()).then(|| {
+        format!(
+            "the descriptor has no `nodes`, and {total} nodes were started: if the program is configured for fewer, put \
+             their number above [node], as in nodes = 3"
+        )
+    })
 }

@@ -6,6 +6,7 @@
 //! Read next: [`crate::plan`] for the plan that is fixed before the run, `testbed` for the phases, [`crate::analysis`]
 //! for the verdict. The phases use `setup`, `stepped`, `timed` and `finish`, in that order, while the `monitors` watch.
 
+pub mod bytecode;
 mod files;
 mod finish;
 mod finished;

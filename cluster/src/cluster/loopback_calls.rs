@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const LOOKUPS_PER_CALL: u32 = 8;
 /// The most lookups for one cluster, so that a program that keeps calling an absent service costs little.
 const LOOKUPS_MAX: u32 = 400;
+/// A port from this one on may be random.
+const FIRST_EPHEMERAL_PORT: u16 = 32768;
 
 /// A call to a loopback address that was meant for a node, and did not reach it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -54,13 +56,14 @@ impl Cluster {
                 let mut used = links.iter().filter(|link| link.packets > 0);
                 used.any(|link| link.from == self.network().hosts()[caller] && link.to == layout[node].name)
             };
-            let mut calls = lock(&self.loopback_calls);
             if opened.contains(&caller) {
-                calls.own.insert(call);
+                lock(&self.loopback_calls).own.insert(call);
             } else if let Some(owner) = owner(layout, call, &opened, has_reached) {
-                calls
+                let listening = self.listening(&layout[owner].name).await;
+                let listening = Vec::from_iter(listening.iter().map(|it| it.port()));
+                lock(&self.loopback_calls)
                     .found
-                    .get_or_insert_with(|| describe(layout, call, owner, opened.len() > 1));
+                    .get_or_insert_with(|| describe(layout, call, owner, &listening, opened.len() > 1));
                 break;
             }
         }
@@ -118,11 +121,12 @@ fn owner(
     }
 }
 
-/// With `is_shared`, several nodes have opened the port.
+/// `listening` has the TCP ports of the owner. With `is_shared`, several nodes have opened the port.
 fn describe(
     layout: &[NodeInfo],
     (caller, port): (EndpointId, u16),
     owner: EndpointId,
+    listening: &[u16],
     is_shared: bool,
 ) -> LoopbackCall {
     let caller = layout.get(caller).map_or("A client or a hook", |node| &node.name);
@@ -131,8 +135,19 @@ fn describe(
         remedy = format!("let it call {{ip}} instead, or give each node different ports and {remedy}");
     } else if listing_nodes(layout, port) != [owner] {
         remedy += ", and list only each node's own ports in `ports`, including this one";
-        if let Some(template) = port_template(port, layout[owner].index) {
-            remedy += &format!(": \"{template}\"");
+        // The nodes may also call each other at the owner's other unlisted ports, if those count the nodes too.
+        let is_sibling = |other: &u16| {
+            other % 10 == port % 10
+                && (*other < FIRST_EPHEMERAL_PORT || port >= FIRST_EPHEMERAL_PORT)
+                && !layout[owner].ports.contains(other)
+        };
+        let ports = BTreeSet::from_iter(listening.iter().copied().filter(is_sibling).chain([port]));
+        let templates = ports
+            .iter()
+            .filter_map(|it| port_template(*it, layout[owner].index));
+        let templates = Vec::from_iter(templates.map(|it| format!("\"{it}\"")));
+        if !templates.is_empty() {
+            remedy += &format!(": {}", templates.join(", "));
         }
     }
     LoopbackCall {
@@ -200,7 +215,7 @@ mod tests {
             (9020, false, "including this one"),
             (7000, true, "different ports and add `localhost = true` to [node]"),
         ] {
-            let remedy = describe(&layout(), (CLIENT, port), 1, is_shared).remedy;
+            let remedy = describe(&layout(), (CLIENT, port), 1, &[], is_shared).remedy;
             assert!(remedy.ends_with(end), "{remedy}");
         }
     }

@@ -137,7 +137,10 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     } else {
         "(old data, from the restarted node or its peers)"
     };
-    match operations::check_outcome(testbed, session, report, &attempt, false).await {
+    session.reads_after_restart = true;
+    let result = operations::check_outcome(testbed, session, report, &attempt, false).await;
+    session.reads_after_restart = false;
+    match result {
         StepResult::Passed => {
             let when = "after the update sent while it was down";
             check_reported_outcome(testbed, session, report, key_during, when).await?;

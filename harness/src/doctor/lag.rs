@@ -14,6 +14,9 @@ use std::time::{Duration, Instant};
 /// The wait for a read whose response the descriptor does not understand. That is usually a mistake.
 const UNREADABLE_WAIT: Duration = Duration::from_secs(1);
 
+const UNRECOVERED: &str = "the restarted node serves reads before it has recovered its data. If clients are meant to wait for \
+                           the recovery, let [node.ready] wait for its end; otherwise this is a bug";
+
 /// The hint for a node that acknowledges updates before its reads show them.
 fn hint(workload: &Workload) -> String {
     const CAUSE: &str = "the node acknowledges updates before its reads show them. If that is a bug, `harness test` \
@@ -77,6 +80,8 @@ pub async fn stale_read(testbed: &mut Testbed, session: &mut Session, read: &Att
                 "the request is right, but `answers` lacks a rule for this response".to_owned()
             } else if hints::is_lagging_learner(&session.workload, read) {
                 hints::READS_MAY_LAG.to_owned()
+            } else if session.reads_after_restart {
+                UNRECOVERED.to_owned()
             } else {
                 hint(&session.workload)
             };

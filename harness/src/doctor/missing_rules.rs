@@ -127,7 +127,7 @@ impl MissingRules {
 }
 
 /// The JSON pointer to one of these values in the body of an HTTP response. Null is too common to count.
-fn pointer_to(received: &[u8], values: &[Value]) -> Option<String> {
+pub fn pointer_to(received: &[u8], values: &[Value]) -> Option<String> {
     let document = http_body(received)?;
     let mut found = locate::values(&document).into_iter();
     let (pointer, _) = found.find(|(_, value)| !value.is_null() && values.contains(value))?;

@@ -5,7 +5,7 @@ use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
 use super::session::{Attempt, PAUSE, Probe, Session, Until};
 use super::testbed::{Testbed, log_tail};
-use super::{experiments, lag, localhost};
+use super::{empty_object, experiments, lag, localhost, unserved};
 use crate::client::Failure;
 use crate::model_program;
 use anyhow::Result;
@@ -153,8 +153,9 @@ async fn run_when_serving(
         let lacks_localhost = localhost::check(testbed, report).await;
         if !is_served && !lacks_localhost && first.is_temporary() && !left.is_zero() && !testbed.has_exits() {
             report.note(&format!(
-                "no node served a request within {}; if the first election takes longer, set failover_ms in the descriptor",
-                format_duration(begin.elapsed())
+                "no node served a request within {}; {}",
+                format_duration(begin.elapsed()),
+                unserved::explain(testbed, session).await
             ));
         }
         if is_served && (session.home != 0 || waited > Duration::from_secs(1)) {
@@ -347,6 +348,7 @@ pub async fn evidence(
         evidence = evidence.text("stale", &proof);
     }
     let listening = testbed.cluster.listening(node).await;
+    localhost::check_listener(&attempt.exchange, &listening, report);
     let usual_hints = hints::for_operation(&Mismatch {
         completion: &attempt.completion,
         expected,
@@ -363,6 +365,9 @@ pub async fn evidence(
     let specific = session.diagnosis.clone();
     let specific = specific.or_else(|| hints::for_decree(&testbed.cluster, &session.workload, attempt, node));
     let mut hints = specific.map_or(usual_hints, |hint| vec![hint]);
+    if hints.is_empty() && !is_program {
+        hints.extend(empty_object::hint(attempt, expected));
+    }
     let is_decree = session.workload.kind.model == checker::Model::Decree;
     if hints.is_empty() && is_decree && attempt.oracle.returns_unproposed_value() {
         hints.push(hints::OWN_VALUES.to_owned());

@@ -142,6 +142,7 @@ pub struct Report {
     color: bool,
     is_silent: bool,
     first_hint: Option<String>,
+    first_step: Option<&'static str>,
     /// Keys of the evidence that was shown already; see [`Report::is_first`].
     shown: BTreeSet<String>,
     passed: usize,
@@ -155,6 +156,7 @@ impl Report {
             color,
             is_silent: false,
             first_hint: None,
+            first_step: None,
             shown: BTreeSet::new(),
             passed: 0,
             failed: 0,
@@ -220,6 +222,11 @@ impl Report {
         self.shown.insert(key)
     }
 
+    /// Ends the summary with a sentence about a remedy that many failed checks may have hidden.
+    pub fn set_first_step(&mut self, sentence: &'static str) {
+        self.first_step = Some(sentence);
+    }
+
     /// Prints the summary. Returns whether all checks passed.
     pub fn finish(&mut self, system: &str) -> bool {
         let system = visible(system, 60);
@@ -232,6 +239,9 @@ impl Report {
             0 => format!("\n{system}: {warnings}all {total} checks passed.\n"),
             failed => format!("\n{system}: {warnings}{failed} of {total} checks failed.\n"),
         });
+        if let Some(sentence) = self.first_step {
+            self.print(&format!("{sentence}\n"));
+        }
         self.failed == 0
     }
 

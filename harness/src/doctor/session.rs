@@ -8,6 +8,7 @@ use super::missing_rules::MissingRules;
 use super::oracle::{Expected, Oracle};
 use super::script::{DoctorStep, KEY_DISTANCE, Script, is_lock};
 use super::testbed::Testbed;
+use super::unserved::ProbeFailure;
 use super::{Target, follower, hints};
 use crate::client::{Client, ClientSpec, DecreeResults, Exchange, Failure, KeyShift};
 use crate::model_program;
@@ -72,6 +73,10 @@ pub struct Session {
     lag_max: Duration,
     /// The cause of the failures that an experiment has confirmed, as a hint.
     pub diagnosis: Option<String>,
+    /// By node, how its last failed probe has ended.
+    pub probe_failures: BTreeMap<usize, ProbeFailure>,
+    /// Whether the current check reads data from before the restart of its node.
+    pub reads_after_restart: bool,
     /// By key, the last update that a rule has called ok.
     acknowledgements: BTreeMap<u64, Exchange>,
 }
@@ -284,6 +289,8 @@ impl Session {
             stale_reads: Vec::new(),
             lag_max: target.recovery_time,
             diagnosis: None,
+            probe_failures: BTreeMap::new(),
+            reads_after_restart: false,
             acknowledgements: BTreeMap::new(),
         })
     }
@@ -464,6 +471,9 @@ impl Session {
                 };
                 let took = start.elapsed();
                 attempts += 1;
+                if attempt.completion.kind != EventType::Ok {
+                    self.probe_failures.insert(*node, ProbeFailure::of(&attempt));
+                }
                 let is_final = match until {
                     Until::PermanentError => !attempt.is_temporary(),
                     Until::Timeout => attempt.completion.kind == EventType::Ok,

@@ -112,7 +112,7 @@ fn describe(trial: &Trial, testbed: &Testbed, report: &mut Report) {
     report.pass("the nodes become idle with held messages and virtual time");
     let summary = visible(&search.summary(), 300);
     if trial.has_finding {
-        report.note("a stepped round has already ended in a violation or a crash; `harness test` shows it");
+        report.note("a stepped round has already ended in a violation or a crash; `harness test --steps only` searches for such a round, and reports it");
     } else if let Some(shortfall) = search.sufficiency().shortfall() {
         let reason = explain_shortfall(search, shortfall, &testbed.cluster);
         return match (search.log, search.sufficiency().needs_rounds()) {

@@ -1,15 +1,16 @@
 //! The cluster under test, with its directory, its logs and its unexpected exits.
 
-use super::hints;
 use super::report::{Evidence, Report, format_duration};
 use super::session::PAUSE;
+use super::{hints, working_dir};
 use crate::client::DecreeResults;
 use crate::doctor::{Device, Target};
 use crate::process;
+use crate::run::bytecode;
 use crate::run::setup::fallback::{Start, repeat_if_failed};
 use anyhow::{Context, Result};
 use cluster::network::Addressing;
-use cluster::{Cluster, ClusterSpec, PrimaryAnswer, Site, StartError, Started, UnexpectedExit};
+use cluster::{Cluster, ClusterSpec, Hindrance, PrimaryAnswer, Site, StartError, Started, UnexpectedExit};
 use descriptor::{Operations, System};
 use disk::DiskSpec;
 use std::path::{Path, PathBuf};
@@ -235,7 +236,14 @@ impl Testbed {
                 continue;
             }
             let line = format!("{} exited unexpectedly: {}", exit.node, exit.status);
-            report.fail(&line, &Evidence::default().log("log", &exit.stderr));
+            let mut evidence = Evidence::default().log("log", &exit.stderr);
+            if working_dir::misses_file(&exit.stderr) && report.is_first("missing file".to_owned()) {
+                let hint = working_dir::hint(&self.cluster, &exit.node, &exit.stderr);
+                evidence = evidence
+                    .text("command", &self.command(&exit.node))
+                    .hints(Vec::from_iter(hint));
+            }
+            report.fail(&line, &evidence);
         }
     }
 
@@ -279,10 +287,14 @@ impl Testbed {
         report.fail(&line, &evidence);
     }
 
-    fn start_evidence(&self, node: &str, error: &StartError) -> Evidence {
+    /// The shell command that starts a node in its working directory.
+    fn command(&self, node: &str) -> String {
         let path = self.dir.join("nodes").join(node).join("command.txt");
-        let command = std::fs::read_to_string(path).unwrap_or_default();
-        let mut evidence = Evidence::default().text("command", &command);
+        std::fs::read_to_string(path).unwrap_or_default()
+    }
+
+    fn start_evidence(&self, node: &str, error: &StartError) -> Evidence {
+        let mut evidence = Evidence::default().text("command", &self.command(node));
         if let StartError::NotReady { probe, last_try, .. } = error {
             evidence = evidence
                 .text("sent", probe)
@@ -302,7 +314,16 @@ impl Testbed {
             evidence.log("log", output)
         };
         let hint = hints::for_command(&self.cluster, node, error);
-        evidence.hints(hint.map_or_else(|| hints::for_start(error), |hint| vec![hint]))
+        let hint = hint.or_else(|| working_dir::hint(&self.cluster, node, output));
+        let mut hints = hint.map_or_else(|| hints::for_start(error), |hint| vec![hint]);
+        if let StartError::NotReady { hindrance, .. } = error
+            && let Some(hint) = bytecode::for_start(&self.cluster)
+        {
+            // An idle node has finished compiling, so it has another problem.
+            let is_busy = *hindrance == Some(Hindrance::Busy);
+            hints.insert(if is_busy { 0 } else { hints.len() }, hint);
+        }
+        evidence.hints(hints)
     }
 }
 

@@ -101,6 +101,11 @@ impl FileReports {
                 self.node_files
                     .note(node, target, &root, self.view.is_layer(target.parent.dev()))
             });
+        } else if !self.view.protects_real_files() {
+            // Outside stepped rounds, the nodes have no tracers of their own.
+            targets
+                .iter()
+                .for_each(|target| self.node_files.note_unassigned(target));
         }
         Ok(self.view.decide(caller, &targets))
     }

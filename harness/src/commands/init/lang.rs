@@ -281,8 +281,8 @@ fn descriptor(client: Client, project: &Project, options: &InitOptions) -> Resul
         .map_or(String::new(), |count| format!("\nnodes = {count}"));
     let mut tables = String::new();
     if has_peers {
-        tables +=
-            "\n# {peers} is this text for every node. Adapt it to what your system expects.\n[node.peers]\n";
+        tables += "\n# {peers} is this text for every node, and {others} for every other node. Adapt it to what your system\n\
+                   # expects.\n[node.peers]\n";
         tables += &match port {
             Some(port) => format!("each = \"{{ip}}:{port}\"\n"),
             None => "each = \"{ip}\"\n".to_owned(),
@@ -311,7 +311,17 @@ fn descriptor(client: Client, project: &Project, options: &InitOptions) -> Resul
         Client::Grpc => project.draft(options)?.text,
         _ => workloads(client, options, options.start.is_none(), port)?,
     };
+    let numbering = if command
+        .iter()
+        .chain(&ports.all)
+        .any(|word| word.contains("{index"))
+    {
+        "\n# {index} is the number of the node, counted from 1; {index0} counts from 0."
+    } else {
+        ""
+    };
     let text = DESCRIPTOR
+        .replace("{numbering}", numbering)
         .replace("{workloads}", &workloads)
         .replace("{name}", &quoted(&name))
         .replace("{ports}", &ports.to_toml())

@@ -60,6 +60,7 @@ impl Session {
             missing_rules: MissingRules::default(),
             stale_reads: Vec::new(),
             diagnosis: None,
+            probe_failures: Default::default(),
             ..*self
         };
         let mut last = None;

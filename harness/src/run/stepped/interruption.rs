@@ -11,8 +11,8 @@ pub type Stepped<T = ()> = Result<T, Interruption>;
 pub enum Interruption {
     /// The time is up, or the user or the coordinator has stopped the round.
     Stopped,
-    /// The time was up before the nodes were ready.
-    SlowStart,
+    /// The time was up before the nodes were ready. Has the cause and its remedy, if they are known.
+    SlowStart(Option<String>),
     /// The nodes do not get ready, or exit before the first step.
     FailedStart(String),
     /// A node has exited before any message could reach it. It may have given up joining its cluster.
@@ -32,7 +32,8 @@ impl fmt::Display for Interruption {
         use Interruption::*;
         f.write_str(match self {
             Stopped => "the time is up",
-            SlowStart => "their start on virtual time takes too long; if the start builds the program, use the descriptor's key `build`",
+            SlowStart(Some(cause)) => return write!(f, "their start on virtual time takes too long. {cause}"),
+            SlowStart(None) => "their start on virtual time takes too long; if the start builds the program, use the descriptor's key `build`",
             EarlyExit => "a node exited before it had got a message",
             IncompleteView => "they keep leaving the private view of the files",
             FailedStart(reason) | Stuck(reason) | DoubtfulView(reason) | Failed(reason) => reason,

@@ -53,7 +53,7 @@ impl Setbacks {
         };
         let may_continue = match interruption {
             Interruption::Stopped => true,
-            Interruption::SlowStart => self.has_begun_round,
+            Interruption::SlowStart(_) => self.has_begun_round,
             Interruption::FailedStart(_) => return self.start_differently(interruption),
             Interruption::EarlyExit => {
                 (self.rules.starts_cold, self.rules.excuses_early_exits) = (false, false);

@@ -3,6 +3,7 @@
 //! Read next: `wrong` for the mistakes that it reports.
 
 mod advice;
+mod first_mistakes;
 mod hints;
 mod localhost;
 mod wrong;

@@ -95,7 +95,9 @@ impl Nodes<'_> {
                     .start_deadline
                     .is_some_and(|deadline| Instant::now() > deadline)
                 {
-                    return Err(Interruption::SlowStart);
+                    return Err(Interruption::SlowStart(crate::run::bytecode::for_start(
+                        self.cluster,
+                    )));
                 }
                 if self.cluster.is_harness_idle() {
                     self.check_sources()?;
