@@ -129,6 +129,7 @@ fn describe(
     listening: &[u16],
     is_shared: bool,
 ) -> LoopbackCall {
+    let is_client = caller == layout.len();
     let caller = layout.get(caller).map_or("A client or a hook", |node| &node.name);
     let mut remedy = "add `localhost = true` to [node]".to_owned();
     if is_shared {
@@ -149,6 +150,11 @@ fn describe(
         if !templates.is_empty() {
             remedy += &format!(": {}", templates.join(", "));
         }
+    }
+    if is_client && !is_shared {
+        remedy = format!(
+            "let it call {{ip}}:{{port}}, because a fixed port always reaches the same node; or {remedy}"
+        );
     }
     LoopbackCall {
         finding: format!(
@@ -216,7 +222,10 @@ mod tests {
             (7000, true, "different ports and add `localhost = true` to [node]"),
         ] {
             let remedy = describe(&layout(), (CLIENT, port), 1, &[], is_shared).remedy;
-            assert!(remedy.ends_with(end), "{remedy}");
+            assert!(
+                remedy.starts_with("let it call {ip}") && remedy.ends_with(end),
+                "{remedy}"
+            );
         }
     }
 }

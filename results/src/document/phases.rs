@@ -112,7 +112,10 @@ impl Results {
         let model = AnyModel::from_name(&self.model).filter(|_| self.run.is_some());
         let has_decrees = model.is_some_and(|it| it.has(Capability::DecidedOnce));
         let mut sentences = Vec::from_iter(has_decrees.then(|| DECREE.to_owned()));
-        if let Some(rounds) = self.stepped_rounds.filter(|_| !self.is_step_replay()) {
+        if let Some(rounds) = self
+            .stepped_rounds
+            .filter(|_| !self.is_step_replay() && self.no_stepped_rounds.is_none())
+        {
             let all = counted(rounds, "stepped round");
             if !self.is_only_stepped() {
                 let share =

@@ -32,8 +32,15 @@ impl fmt::Display for Interruption {
         use Interruption::*;
         f.write_str(match self {
             Stopped => "the time is up",
-            SlowStart(Some(cause)) => return write!(f, "their start on virtual time takes too long. {cause}"),
-            SlowStart(None) => "their start on virtual time takes too long; if the start builds the program, use the descriptor's key `build`",
+            SlowStart(cause) => {
+                let builds = "If the start builds the program, use the descriptor's key `build`";
+                return write!(
+                    f,
+                    "their start on virtual time takes too long. The search gets more time with a higher --time-limit, \
+                     or with --steps only, which has no timed faults. {}",
+                    cause.as_deref().unwrap_or(builds)
+                );
+            }
             EarlyExit => "a node exited before it had got a message",
             IncompleteView => "they keep leaving the private view of the files",
             FailedStart(reason) | Stuck(reason) | DoubtfulView(reason) | Failed(reason) => reason,

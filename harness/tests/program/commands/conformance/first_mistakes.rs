@@ -177,6 +177,12 @@ fn compileall_is_named_for_a_start_that_compiles_a_library() {
     let output = place.run(&arguments);
     let text = Vec::from_iter((crate::place::err(&output) + &out(&output)).split_whitespace()).join(" ");
     find(&format!("takes too long.*{pattern}"), &text);
+    let only = find("a higher --time-limit, or with (--steps only)", &text);
+    let options = "--node-count 2 --time-limit 5m --round-limit 1 --jobs 1 --evidence off";
+    let arguments = format!("test {} {options} {only}", write(&place, &patient));
+    let output = place.run(&Vec::from_iter(arguments.split(' ')));
+    assert_eq!(place.results()["stepped_rounds"], 1, "{}", out(&output));
+    assert!(!(crate::place::err(&output) + &out(&output)).contains("too long"));
 
     // The timed part of the run has left bytecode.
     fs::remove_dir_all(place.directory.path().join("site-packages/__pycache__")).ok();
