@@ -5,10 +5,9 @@
 //! [`Search`] looks for a [`Finding`], [`shrink()`] makes its round small, and a [`StepFile`] stores its steps for
 //! [`replay()`]. [`examine`] names the step that broke the protocol.
 //!
-//! Read next: `action` for the kinds of step, `trace` for the record of a round, `stepper` for the interface to the nodes, then `search` and
+//! Read next: `trace` for the kinds of step and the record of a round, `stepper` for the interface to the nodes, then `search` and
 //! `liveness`.
 
-mod action;
 mod baseline;
 mod content;
 mod explanation;
@@ -28,7 +27,6 @@ mod step_file;
 mod stepper;
 mod trace;
 
-pub use action::{Action, Crash};
 pub use baseline::observe_baseline;
 pub use explanation::{examine, explain};
 pub use fill::fill;
@@ -48,6 +46,7 @@ pub use shrink::{
 };
 pub use step_file::{StepFile, StepFileError};
 pub use stepper::{Options, Quorums, RequestKind, Stepper, Stopped, Store};
+pub use trace::{Action, Crash};
 pub use trace::{
     Anomaly, Call, Fate, KEYS_PER_ROUND, LogLine, Message, MessagePhase, Operation, Outcome, Step, Trace,
 };

@@ -8,9 +8,8 @@ mod line;
 
 use serde_json::Value;
 
-use crate::action::Subject;
 use crate::content::Content;
-use crate::trace::{Action, Conditions, Crash, Fate, Message, Outcome, Reliability, Trace};
+use crate::trace::{Action, Conditions, Crash, Fate, Message, Outcome, Reliability, Subject, Trace};
 
 /// The steps of a round, as in `steps.json`.
 #[derive(Debug, Clone, PartialEq, Eq)]

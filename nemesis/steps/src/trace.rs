@@ -1,5 +1,6 @@
 //! The record of a stepped round: its steps, messages and calls. Each refers to the others by index.
 
+mod action;
 mod call;
 mod disagreement;
 mod explanation;
@@ -17,7 +18,8 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use crate::action::{Action, Crash, WRITES_PER_KEY};
+pub use action::{Action, Crash};
+pub(crate) use action::{Subject, WRITES_PER_KEY};
 pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
 pub use disagreement::{Disagreement, PrintedLine};
 pub use explanation::{Baseline, Election, Exchange, Explanation, Phase};

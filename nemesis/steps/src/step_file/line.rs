@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::{FileStep, Pattern, Task};
-use crate::action::{Action, Crash, WRITES_PER_KEY};
 use crate::fill;
-use crate::trace::{FileAction, KEYS_PER_ROUND, Operation, Request, SavePlace};
+use crate::trace::{
+    Action, Crash, FileAction, KEYS_PER_ROUND, Operation, Request, SavePlace, WRITES_PER_KEY,
+};
 
 /// The limit of a wait that names none.
 const DEFAULT_WAIT_MS: u64 = 1000;

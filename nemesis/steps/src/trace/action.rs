@@ -6,14 +6,14 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::trace::{Operation, Request, SavePlace};
+use super::{Operation, Request, SavePlace};
 
 /// In the usual fill, the first keys end up in a snapshot, and the last keys in the entries after it.
 pub(crate) const WRITES_PER_KEY: usize = 4;
 
 /// What the harness does in a step.
 // A trace refers to nodes and messages by index. A step file has names and patterns instead. `trace.json` has the
-// skipped fields in other places; see `trace/stored.rs`.
+// skipped fields in other places; see `stored.rs`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "do")]
 pub enum Action<Node = usize, Message = usize> {
