@@ -392,7 +392,10 @@ mod tests {
             elapsed: Duration::from_secs(65),
             ..Snapshot::default()
         };
-        assert_eq!(live_lines(&snapshot, 80), ["  check    1:05"]);
+        assert_eq!(
+            live_lines(&snapshot, 80),
+            ["  check    1:05   checking the history"]
+        );
         assert_eq!(bar(0.0, 4), "╸───");
         assert_eq!(bar(1.0, 4), "━━━━");
         assert_eq!(bar(7.5, 2), "━━");

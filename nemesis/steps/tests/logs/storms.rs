@@ -7,7 +7,7 @@ use crate::multi_paxos::MultiPaxos;
 use crate::raft::Raft;
 use crate::styles::{CALLS_IN_TURN, HABITS, OPERATED, STYLES, Setup};
 
-const OTHER_PLANS: &str = "sequence file crossing competing-calls rival-removals removed-voters \
+const OTHER_PLANS: &str = "sequence script crossing competing-calls rival-removals removed-voters \
     needless-snapshot compacted-follower";
 
 fn cluster<R: Replica>(setup: Setup) -> Cluster<R> {

@@ -149,6 +149,8 @@ fn a_decree_gets_the_key_that_it_lacks() {
             "own_values = true" => (format!("{requests}\n{hint}"), "decree propose 1"),
             _ => (format!("{requests}\n{hint}"), "decree propose 4 through n2"),
         };
+        // The first run has left its decision in the working directory.
+        let place = Place::new();
         assert_corrected(&place, &system(&place, &command, &corrected), nodes, hint, check);
     });
 }
