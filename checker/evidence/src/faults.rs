@@ -171,7 +171,7 @@ pub fn recovered(recovery: &Recovery) -> Option<Rule> {
     let (last, after_s) = (visible(last, 40), seconds(after_ns));
     let (ok, value) = match (recovery.served_by_primary, recovery.missing().as_slice()) {
         (true, missing) if missing.len() == recovery.nodes.len() => {
-            (false, "no node served again after the last fault".to_owned())
+            (false, "no operation succeeded after the last fault".to_owned())
         }
         (true, _) => (
             true,

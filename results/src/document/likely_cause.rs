@@ -34,8 +34,8 @@ impl Results {
                 }));
                 (!restarts.is_empty()).then(|| {
                     format!(
-                        "Before the stall, the harness crashed and restarted {}. The stall is a liveness bug, unless the \
-                         system need not survive that.",
+                        "Before the stall, the harness crashed and restarted {}. The stall is a liveness bug if the \
+                         system is meant to recover from that.",
                         listed(&restarts, "and")
                     )
                 })

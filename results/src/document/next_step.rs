@@ -52,14 +52,14 @@ impl Results {
         };
         // The user may have left out kills on purpose, as the advice for a stall after restarts says.
         let adds_restarts = next.faults.iter().any(|fault| fault == "kill");
-        let condition = if adds_restarts {
-            " (only if the system has to survive a restart of all nodes at once)"
+        let effect = if adds_restarts {
+            " (kills also test a restart of all nodes at once)"
         } else {
             ""
         };
         Some(NextStep {
             purpose: line(&format!(
-                "{cause}To cover more, search for about {} rounds{with}{condition}:",
+                "{cause}To cover more, search for about {} rounds{with}{effect}:",
                 count(next.rounds)
             )),
             arguments: arguments(run, next),

@@ -85,8 +85,8 @@ fn lines(rules: &[Coverage]) -> Vec<(&'static str, String)> {
         let all = counted(covered + missing.len(), "situation");
         let rare = match having(&[Depth::Few]).len() {
             0 => String::new(),
-            few if few == covered => ", but each occurred too seldom".to_owned(),
-            few => format!(", but {few} of the {covered} occurred too seldom"),
+            few if few == covered => ", but each occurred too seldom to do so reliably".to_owned(),
+            few => format!(", but {few} of the {covered} occurred too seldom to do so reliably"),
         };
         let text = format!("{covered} of {all} that can expose a consensus bug{rare}.");
         lines.push(("Covered", text));
@@ -176,7 +176,7 @@ mod tests {
             Coverage::untested("f", "late", "wait"),
         ]);
         let expected = [
-            "Covered: 2 of 4 situations that can expose a consensus bug, but 1 of the 2 occurred too seldom.",
+            "Covered: 2 of 4 situations that can expose a consensus bug, but 1 of the 2 occurred too seldom to do so reliably.",
             "Not tested: c, d.",
             "Left open: f (late; wait).",
         ];

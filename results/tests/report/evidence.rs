@@ -15,9 +15,10 @@ fn rule_of(results: Results, name: &str) -> Rule {
 #[test]
 fn every_evidence_rule_can_fail() {
     let failed = |script: &Script| {
-        let (results, block, _) = render(&script.history());
+        let (results, block, page) = render(&script.history());
         assert_eq!(results.verdict, Outcome::Unknown, "{block}");
         assert_eq!(results.exit_code, 2);
+        assert!(page.contains("no violation found") && !page.contains("all linearizable"));
         let failed = results.coverage.evidence.into_iter().filter(|rule| !rule.ok);
         failed.map(|rule| (rule.rule, rule.value)).collect::<Vec<_>>()
     };
@@ -378,7 +379,7 @@ fn if_only_the_primary_serves_one_recovered_node_is_enough() {
     };
     let words = "n2, the primary, served again 0.10 s after the last fault";
     assert_eq!(recovered(true), (true, words.to_owned()));
-    let words = "no node served again after the last fault";
+    let words = "no operation succeeded after the last fault";
     assert_eq!(recovered(false), (false, words.to_owned()));
 }
 

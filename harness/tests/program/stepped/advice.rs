@@ -219,7 +219,7 @@ fn soak_nodes_that_recover_from_their_peers_pass_both_advised_runs() {
     let text = place.expect_words(0, &format!("{test} --steps only {search} {without_restarts}"));
     let proposal = find(r"To cover more, (.*?): harness", &text);
     assert!(
-        proposal.contains("`kill`") && proposal.contains("only if the system has to survive a restart"),
+        proposal.contains("`kill`") && proposal.contains("a restart of all nodes at once"),
         "{text}"
     );
     assert_eq!(place.results()["stepped_rounds"], 8);

@@ -1,8 +1,8 @@
 //! The top of the page: breadcrumb, command and the tiles with the key figures.
 
 use super::tables::is_verified;
-use crate::document::Results;
 use crate::document::phases::SHRINK;
+use crate::document::{Ground, Results};
 use crate::run::Run;
 use crate::text::{self, count, counted, seconds, times, visible};
 use checker::{AnyAnalysis, Verdict};
@@ -63,7 +63,7 @@ pub fn command_lines(argv: &[String]) -> Vec<String> {
 pub fn tiles(data: &Run<'_>, results: &Results) -> Vec<Tile> {
     let is_foreign = data.history.header.is_none() && results.run.is_none();
     let mut tiles = Vec::from_iter((!is_foreign || data.history.has_times()).then(|| duration(results)));
-    tiles.extend([operations(results), objects(data), clients(data)]);
+    tiles.extend([operations(results), objects(data, results), clients(data)]);
     match results.stepped_rounds.filter(|_| results.is_only_stepped()) {
         Some(rounds) => tiles.push(Tile::new("Stepped rounds", count(rounds), String::new())),
         None if is_foreign => tiles.extend((!data.coverage.faults.is_empty()).then(|| faults(data))),
@@ -96,12 +96,14 @@ fn operations(results: &Results) -> Tile {
     }
 }
 
-fn objects(data: &Run<'_>) -> Tile {
+fn objects(data: &Run<'_>, results: &Results) -> Tile {
     let note = data.analysis.map(|analysis| {
         let guarantee = analysis.property();
         match (analysis.keys.invalid, analysis.keys.unknown) {
             (0, 1) if !analysis.consistency.is_compositional() => "not decided".to_owned(),
             (1, _) if !analysis.consistency.is_compositional() => format!("together not {guarantee}"),
+            // A history without successes is linearizable too, which must not look like a result.
+            (0, 0) if matches!(results.ground(), Ground::MissingEvidence) => "no violation found".to_owned(),
             (0, 0) => format!("all {guarantee}"),
             (0, unknown) => format!("{} not decided", count(unknown)),
             (invalid, _) => format!("{} not {guarantee}", count(invalid)),
