@@ -8,11 +8,13 @@
 mod allocation;
 pub mod arch;
 pub mod notification;
+mod parent_exit;
 mod shared_words;
 pub mod trace;
 mod tracing;
 
 pub use allocation::forbid_allocation;
+pub use parent_exit::exit_with_parent;
 pub use shared_words::SharedWords;
 
 use nix::errno::Errno;

@@ -169,6 +169,7 @@ impl Tracer {
         let (title, arguments) = (format!("harness: {title}"), procfs::own_arguments());
         let mut handler = StopHandler::new(translation);
         let (lifeline, tracer_end) = trace::request_channel()?;
+        let harness = Pid::this();
         let Some(pid) = kernel::clone_process(CloneFlags::empty())? else {
             kernel::forbid_allocation();
             if let Some(arguments) = arguments {
@@ -176,6 +177,7 @@ impl Tracer {
             }
             let lifeline = UnixStream::from(kernel::close_all_but(tracer_end.into()));
             if let Err(error) = run(
+                harness,
                 &lifeline,
                 &mut handler,
                 socket,
@@ -266,6 +268,7 @@ impl Drop for Tracer {
 
 /// The main function of the tracer. It writes a zero byte to the lifeline when it is ready.
 fn run<'a>(
+    harness: Pid,
     mut lifeline: &UnixStream,
     handler: &mut StopHandler<'a>,
     socket: &SocketAddr,
@@ -279,6 +282,9 @@ fn run<'a>(
     // For a page that a node has truncated.
     SigSet::from(Signal::SIGBUS).thread_unblock()?;
     kernel::reset_signal(Signal::SIGCHLD)?;
+    // The lifeline is not enough: until its exec, a program has copies of all sockets of the harness, and may be
+    // stopped while the tracer waits for the harness.
+    kernel::exit_with_parent(harness)?;
     prctl::set_name(c"harness-clock")?;
     setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
     chdir("/")?;
@@ -294,7 +300,11 @@ fn run<'a>(
     loop {
         let mut sources = sockets.map(|socket| PollFd::new(socket, PollFlags::POLLIN));
         if may_have_more || signals.wait()? == INPUT_SIGNAL {
-            poll(&mut sources, PollTimeout::ZERO)?;
+            match poll(&mut sources, PollTimeout::ZERO) {
+                // Only a poll without input is interrupted.
+                Ok(_) | Err(Errno::EINTR) => {}
+                Err(error) => return Err(error.into()),
+            }
         }
         let [has_request, has_new_program] = sources.map(|source| source.any() == Some(true));
         let mut request = None;
@@ -365,4 +375,61 @@ fn seize_next(listener: &UnixListener, socket: &SocketAddr) -> io::Result<()> {
     // The kernel translates the pid from the node's PID namespace.
     let pid = Pid::from_raw(peer.pid());
     program.write_all(&[Tracee::seize(pid).map_or_else(|error| error as u8, |()| 0)])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::process::ProcessId;
+    use std::os::fd::OwnedFd;
+    use std::process::{Command, Stdio};
+    use std::time::{Duration, Instant};
+
+    /// Makes the test program act as a harness, and names the file for the IDs of its processes.
+    const PIDS_FILE: &str = "TRACER_TEST_PIDS";
+
+    #[test]
+    fn a_tracer_outlives_the_thread_that_started_it() {
+        let start = || {
+            (
+                Tracer::start_translator(Translation::default()),
+                nix::unistd::gettid(),
+            )
+        };
+        let (tracer, thread) = std::thread::spawn(start).join().unwrap();
+        let mut tracer = tracer.unwrap();
+        assert!(ends(thread));
+        tracer.release_save().unwrap();
+    }
+
+    #[test]
+    fn a_tracer_exits_with_the_harness_although_a_program_holds_its_lifeline() {
+        if let Some(file) = std::env::var_os(PIDS_FILE) {
+            let tracer = Tracer::start_translator(Translation::default()).unwrap();
+            let lifeline = OwnedFd::from(tracer.lifeline.try_clone().unwrap());
+            let holder = Command::new("sleep").arg("100").stdin(lifeline).spawn();
+            std::fs::write(file, format!("{} {}", tracer.pid, holder.unwrap().id())).unwrap();
+            kernel::exit_now(0);
+        }
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut harness = Command::new(std::env::current_exe().unwrap());
+        harness
+            .arg("a_tracer_exits_with_the_harness")
+            .env(PIDS_FILE, file.path());
+        assert!(harness.stdout(Stdio::null()).status().unwrap().success());
+        let text = std::fs::read_to_string(file.path()).unwrap();
+        let pids = Vec::from_iter(text.split(' ').map(|pid| Pid::from_raw(pid.parse().unwrap())));
+        let has_ended = ends(pids[0]);
+        kill(pids[1], Signal::SIGKILL).unwrap();
+        assert!(has_ended);
+    }
+
+    /// Waits for the end of a process or a thread, for at most a minute.
+    fn ends(pid: Pid) -> bool {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while ProcessId::of(pid).is_some() && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(5));
+        }
+        ProcessId::of(pid).is_none()
+    }
 }
