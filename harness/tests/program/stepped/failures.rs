@@ -39,11 +39,14 @@ fn a_node_that_cannot_restart_is_a_crash_in_a_test_and_in_a_campaign() {
 }
 
 fn assert_all_outputs_say(place: &Place, terminal: String, reason: &str) {
+    let links = regex::Regex::new("<a [^>]*>|</a>").unwrap();
     for text in ["summary.md", "report.html", "results.json"]
         .map(|it| place.read(it))
         .into_iter()
         .chain([terminal])
     {
+        // The report links its terms to their explanations.
+        let text = links.replace_all(&text, "");
         let (_, rest) = text
             .split_once("The run had no stepped rounds, because")
             .expect(&text);

@@ -224,7 +224,7 @@ fn a_stall_after_a_restart_has_advice_for_replicas_that_recover_from_their_peers
         &[("= json.load(file)", "= json.load(file); self.on_message = len")],
     );
     let text = place.expect_words(2, &(test + &play(&place, &[ELECTION, KILL, CHECK])));
-    assert!(text.contains("recover from its peers"), "{text}");
+    assert!(text.contains("recovers from its peers"), "{text}");
 }
 
 #[test]
