@@ -35,6 +35,7 @@ mod unserved;
 mod working_dir;
 
 pub use first_hint::first_hint;
+pub use hints::names_file;
 pub use report::Report;
 
 use crate::plan::config::{RunConfig, parse_consistency};
@@ -44,7 +45,7 @@ use crate::run::monitors::agreement::AgreementMonitor;
 use anyhow::{Result, bail};
 use checker::{Capability, Consistency};
 use cluster::network::Addressing;
-use cluster::{Capabilities, Need, Placement, Site, StartError, Started};
+use cluster::{Capabilities, Need, Placement, Site, StartError};
 use descriptor::{NodeInfo, ServedBy, System};
 use futures_util::future::join_all;
 use missing_rules::MissingRules;
@@ -82,6 +83,8 @@ pub struct Request {
 pub struct Target {
     system: System,
     nodes: Vec<String>,
+    /// Whether the number of nodes is the default, and the nodes do not learn their peers from the descriptor.
+    guesses_node_count: bool,
     layout: Vec<NodeInfo>,
     addressing: Cell<Addressing>,
     needs_translation: bool,
@@ -165,6 +168,9 @@ impl Target {
         }
         system.need_values_only_for(&Vec::from_iter(workloads.iter().map(|it| it.name.as_str())));
         let named = system.default_nodes();
+        let guesses_node_count = options.node_count.is_none()
+            && named.is_empty()
+            && !system.mentions(&["{count}", "{peers", "{others", "{first}"]);
         let nodes: Vec<String> = match options.node_count {
             None if !named.is_empty() => named,
             Some(count) if system.has_fixed_nodes() && usize::from(count) == named.len() => named,
@@ -183,6 +189,7 @@ impl Target {
             needs_translation: Placement::need_for_translation(&system, &layout, uses_udp).is_some(),
             system,
             nodes,
+            guesses_node_count,
             layout,
             workloads,
             invalid_workloads,
@@ -271,7 +278,15 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
         &testbed.cluster,
         target.workloads.iter().any(Workload::is_write_only),
     );
-    if !start_all(&testbed, report).await {
+    let are_ready = start_all(&testbed, report).await;
+    if target.guesses_node_count {
+        report.note(&format!(
+            "the descriptor has no `nodes`, so {} nodes were started: if the program is configured for another number, \
+             put that number above [node], as in nodes = 3",
+            target.nodes.len()
+        ));
+    }
+    if !are_ready {
         return Ok(());
     }
     testbed.ready_at = Instant::now();
@@ -515,9 +530,6 @@ async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
             testbed.report_start(report, node, "is ready", start);
         }
         if !starts.iter().all(|(_, start)| start.is_ok()) {
-            if let Some(hint) = node_count_hint(testbed, &starts) {
-                report.hint(&hint);
-            }
             return false;
         }
         launch.report(report);
@@ -528,23 +540,4 @@ async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
         return false;
     }
     true
-}
-
-/// The hint for a descriptor without `nodes` if one of the last nodes exits. The first exit ends all starts, so the number
-/// of nodes that would work is unknown.
-fn node_count_hint(testbed: &Testbed, starts: &[(String, Result<Started, StartError>)]) -> Option<String> {
-    let cluster = &testbed.cluster;
-    let has_exited = |node: &String| {
-        starts
-            .iter()
-            .any(|(name, start)| name == node && matches!(start, Err(StartError::Exited { .. })))
-    };
-    let earlier = cluster.nodes().iter().position(has_exited)?;
-    let total = cluster.nodes().len();
-    (earlier >= 3 && cluster.system().default_nodes().is_empty()).then(|| {
-        format!(
-            "the descriptor has no `nodes`, and {total} nodes were started: if the program is configured for fewer, put \
-             their number above [node], as in nodes = 3"
-        )
-    })
 }

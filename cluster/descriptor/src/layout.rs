@@ -28,6 +28,15 @@ impl System {
         !self.roles.is_empty() || !self.overrides.is_empty()
     }
 
+    /// Whether the descriptor has one of these texts outside its comment lines.
+    pub fn mentions(&self, texts: &[&str]) -> bool {
+        let mut lines = self
+            .text
+            .lines()
+            .filter(|line| !line.trim_start().starts_with('#'));
+        lines.any(|line| texts.iter().any(|it| line.contains(it)))
+    }
+
     /// Describes the nodes of a run. Roles are assigned in order.
     ///
     /// # Errors

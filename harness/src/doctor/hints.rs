@@ -11,7 +11,7 @@ pub mod locate;
 mod start;
 
 pub use decree::{OWN_VALUES, READS_MAY_LAG, for_decree, for_missing_decision, is_lagging_learner};
-pub use start::for_command;
+pub use start::{for_command, names_file};
 
 use super::follower;
 use super::oracle::Expected;
@@ -414,7 +414,11 @@ fn for_status(status: u16, expects_null: bool) -> Option<&'static str> {
         ),
         404 => Some("the server does not know the path in `url`: correct it"),
         405 => Some("the server knows the path, but does not support this `method` for it"),
-        400 | 415 | 422 => Some(
+        400 => Some(
+            "the server does not understand the request: compare `body` and `headers` (content-type) with what it expects. \
+             If its log says instead that it is not the leader, add { status = 400, outcome = \"fail\" }",
+        ),
+        415 | 422 => Some(
             "the server does not understand the request: compare `body` and `headers` (content-type) with what it expects",
         ),
         401 | 403 => Some("the server requires authentication: add it to `headers`"),
@@ -532,11 +536,17 @@ fn for_absent_update(mismatch: &Mismatch<'_>) -> Option<&'static str> {
 /// The response of an operation, if no rule of the descriptor matches it.
 pub fn unmatched(completion: &Event, exchange: &Exchange) -> Option<Response> {
     let mut response = Response::unmatched(completion.error.as_deref()?)?;
-    // The error quotes only the beginning of the body.
-    if let Response::Http(_, text) | Response::Grpc(_, text) = &mut response {
-        let received = String::from_utf8_lossy(&exchange.received);
-        let (_, body) = received.split_once("\n\n").unwrap_or_default();
-        *text = protocols::secret::mask(body).into_owned();
+    // The error quotes only the beginning of the body or the output.
+    let received = String::from_utf8_lossy(&exchange.received);
+    match &mut response {
+        Response::Http(_, text) | Response::Grpc(_, text) => {
+            let (_, body) = received.split_once("\n\n").unwrap_or_default();
+            *text = protocols::secret::mask(body).into_owned();
+        }
+        Response::Exit(_, text) if has_no_result(exchange) => {
+            *text = protocols::secret::mask(received.trim_end()).into_owned();
+        }
+        _ => {}
     }
     Some(response)
 }

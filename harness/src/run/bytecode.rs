@@ -12,7 +12,7 @@ pub fn remedy(cluster: &Cluster) -> Option<String> {
     let words = Vec::from_iter(directories.map(|it| it.display().to_string()));
     (!words.is_empty()).then(|| {
         format!(
-            "Compile them once, with the Python of the nodes: python3 -m compileall -q {}",
+            "Compile them once, as their owner and with the Python of the nodes: python3 -m compileall -q {}",
             visible(&command(&words), 1000)
         )
     })

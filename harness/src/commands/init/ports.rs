@@ -13,6 +13,10 @@ static LOOPBACK: LazyLock<Regex> = LazyLock::new(|| {
         .expect("the pattern is valid")
 });
 
+/// An address without a host, which is localhost for a caller. The group is its port.
+static WITHOUT_HOST: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r#"(?-u)[ ,;='"]:(\d+)\b"#).expect("the pattern is valid"));
+
 #[derive(Debug, PartialEq, Eq)]
 pub struct Ports {
     /// Numbers or templates. Clients use the first.
@@ -29,6 +33,15 @@ impl Ports {
         let uses_own_port = named.iter().any(|port| port == "{port}");
         let mut templates = Vec::from_iter(named.iter().filter(|port| port.contains("{index")).cloned());
         let mut numbers = BTreeSet::from_iter(named.iter().filter_map(|port| port.parse::<u16>().ok()));
+        let without_host = WITHOUT_HOST
+            .captures_iter(start)
+            .filter_map(|it| it[1].parse::<u16>().ok());
+        let without_host = BTreeSet::from_iter(without_host);
+        // Fewer than three consecutive ports are more likely the node's own listeners than a list of peers.
+        let begins_list = |first: &&u16| (1..3).all(|step| without_host.contains(&first.wrapping_add(step)));
+        if let Some(first) = without_host.iter().find(begins_list) {
+            numbers.extend((*first..=u16::MAX).take_while(|port| without_host.contains(port)));
+        }
         // Nodes with the same command cannot have different ports, so its addresses are those of other services.
         if !["{index", "{port}", "{node}"].iter().any(|it| start.contains(it)) {
             numbers.clear();
@@ -110,6 +123,20 @@ mod tests {
                 Some("800{index}"),
                 "800{index}",
                 true,
+                None,
+            ),
+            (
+                "db {index0} :202{index0} '0,:3030;1,:3031;2,:3032'",
+                Some("202{index0}"),
+                "202{index0} 303{index0}",
+                true,
+                Some(3),
+            ),
+            (
+                "db {index} --http :8000 --raft :8001",
+                Some("8000"),
+                "8000",
+                false,
                 None,
             ),
             ("db localhost:{port}", None, "700{index}", true, None),

@@ -1,5 +1,6 @@
 //! Turns the text of `--start` into the `command` of a node.
 
+use crate::doctor::names_file;
 use anyhow::{Result, bail};
 use std::path::Path;
 
@@ -40,7 +41,7 @@ pub fn words(command: &str, project: &Path) -> Result<Vec<String>> {
 /// The path with `{dir}`, if a word names a program of the project. Other files can be data, which the nodes must not share.
 fn program_path(word: &str, is_first: bool, project: &Path) -> Option<String> {
     let is_program = is_first && word.contains('/') || SCRIPTS.iter().any(|ending| word.ends_with(ending));
-    (is_program && !word.starts_with('/') && project.join(word).is_file())
+    (is_program && !word.starts_with('/') && names_file(word, project))
         .then(|| format!("{{dir}}/{}", word.trim_start_matches("./")))
 }
 
@@ -104,6 +105,7 @@ mod tests {
     fn a_command_means_what_it_means_in_a_shell() {
         let project = tempfile::tempdir().unwrap();
         std::fs::write(project.path().join("node.py"), "").unwrap();
+        std::fs::write(project.path().join("node1.py"), "").unwrap();
         std::fs::write(project.path().join("state.db"), "").unwrap();
         for (command, expected) in [
             (
@@ -129,6 +131,7 @@ mod tests {
                 "cd /srv && python3 node.py",
                 &["sh", "-c", "cd /srv && python3 node.py"],
             ),
+            ("python3 node{index}.py", &["python3", "{dir}/node{index}.py"]),
             ("db ./state.db", &["db", "./state.db"]),
         ] {
             assert_eq!(words(command, project.path()).unwrap(), expected);

@@ -45,10 +45,19 @@ fn for_relative_path(recipe: &NodeRecipe, dir: &str) -> Option<String> {
         return None;
     }
     let is_beside_descriptor =
-        |word: &String| Path::new(word).is_relative() && Path::new(dir).join(word).is_file();
+        |word: &String| Path::new(word).is_relative() && names_file(word, Path::new(dir));
     let word = recipe.command_words().into_iter().find(is_beside_descriptor)?;
     let file = visible(word.trim_start_matches("./"), 100);
     Some(format!(
         "a node does not run in the directory of the descriptor: write \"{{dir}}/{file}\" in `command` of [node]"
     ))
+}
+
+/// Whether a word of a command names a file in this directory, at least for the first node.
+pub fn names_file(word: &str, directory: &Path) -> bool {
+    let of_first = word
+        .replace("{index}", "1")
+        .replace("{index0}", "0")
+        .replace("{node}", "n1");
+    directory.join(of_first).is_file()
 }

@@ -7,9 +7,6 @@ use cluster::Capabilities;
 use nemesis::availability;
 use steps::{Addition, Coverage};
 
-/// With one of these placeholders, a node learns the size of its cluster from the descriptor.
-const SIZE_PLACEHOLDERS: [&str; 3] = ["{count}", "{peers", "{others"];
-
 /// The faults that some rule needs, except for kinds whose forms the user has chosen. Only the rules of a decree need disks,
 /// which take a probe.
 pub(super) fn further_faults(config: &RunConfig, task: &Task, has_keys: bool) -> Vec<&'static str> {
@@ -70,14 +67,9 @@ fn prerequisite(plan: &Plan, stepping: &Stepping, stores_state: bool, addition: 
 
 fn can_grow(plan: &Plan, count: usize) -> bool {
     let names = Vec::from_iter((1..=count).map(|number| format!("n{number}")));
-    let mut lines = plan
-        .system
-        .text
-        .lines()
-        .filter(|line| !line.trim_start().starts_with('#'));
     plan.config.maelstrom.is_some() && plan.nodes[0] == "n0"
         || names.starts_with(&plan.nodes)
             && !plan.system.has_fixed_nodes()
             && plan.system.layout(&names).is_ok()
-            && lines.any(|line| SIZE_PLACEHOLDERS.iter().any(|it| line.contains(it)))
+            && plan.system.mentions(&["{count}", "{peers", "{others"])
 }

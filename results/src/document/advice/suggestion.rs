@@ -266,9 +266,8 @@ impl Response {
 /// A regular expression for the beginning of a text, up to the first part that may vary. If that is a number,
 /// `captures` makes it a group.
 fn pattern(text: &str, captures: bool) -> String {
-    // The text has escapes for hidden characters, and a literal string of TOML cannot contain a quote.
-    let is_fixed =
-        |c: &char| (c.is_ascii_graphic() || *c == ' ') && !c.is_ascii_digit() && !"\\'".contains(*c);
+    // The text has escapes for hidden characters.
+    let is_fixed = |c: &char| (c.is_ascii_graphic() || *c == ' ') && !c.is_ascii_digit() && *c != '\\';
     let start: String = text.chars().take_while(is_fixed).take(MATCH_CHARS_MAX).collect();
     let end = match text[start.len()..].chars().next() {
         Some('0'..='9') if captures => r"(\d+)",
@@ -277,5 +276,6 @@ fn pattern(text: &str, captures: bool) -> String {
         Some(_) => "",
         None => "$",
     };
-    format!("^{}{end}", regex::escape(&start))
+    // A literal string of TOML cannot contain a quote.
+    format!("^{}{end}", regex::escape(&start).replace('\'', "."))
 }

@@ -100,20 +100,60 @@ fn an_experiment_finds_a_missing_content_type() {
 fn a_command_that_cannot_start_gets_its_correction() {
     let cases = [
         ("['sh', 'node.sh']", "write \"{dir}/node.sh\""),
+        ("['sh', 'node{index}.sh']", "write \"{dir}/node{index}.sh\""),
         ("['{dir}/node.sh']", "chmod +x"),
         ("['sh {dir}/node.sh']", "make each word an element"),
     ];
     two_at_a_time(cases, |(command, hint)| {
         let place = Place::new();
         place.write("node.sh", "#!/bin/sh\necho ready\nexec sleep 1000\n");
+        place.write("node1.sh", "");
         let descriptor = system(&place, command, &text_requests("", ""));
         assert_first_hint(&place, &descriptor, "1", hint);
     });
-    // All three hints lead to this command.
+    // The hints lead to this command.
     let place = Place::new();
     place.write("node.sh", "echo ready\nexec sleep 1000\n");
     let descriptor = system(&place, "['sh', '{dir}/node.sh']", &text_requests("", ""));
     assert_corrected(&place, &descriptor, "1", "`command` of [node]", "n1 is ready");
+}
+
+#[test]
+fn the_default_number_of_nodes_is_named_unless_the_nodes_learn_it() {
+    let cases = [("", "", true), ("{count}", "", false), ("", "nodes = 3\n", false)];
+    two_at_a_time(cases, |(argument, key, is_named)| {
+        let place = Place::new();
+        let command = format!("['sh', '-c', 'echo ready {argument}; exec sleep 1000']");
+        let descriptor = system(&place, &command, &text_requests("", ""));
+        let text = std::fs::read_to_string(&descriptor).unwrap();
+        place.write("system.toml", &format!("{key}{text}"));
+        let text = out(&doctor(&place, &descriptor, &["--recovery-time", "200ms"]));
+        assert!(text.contains("n3 is ready"), "{text}");
+        assert_eq!(text.contains("has no `nodes`, so 5 nodes"), is_named, "{text}");
+    });
+}
+
+#[test]
+fn a_long_transport_error_of_a_client_gets_no_rule_for_a_result() {
+    let place = Place::new();
+    let error = format!("{}: connection refused", ["request"; 60].join(" "));
+    let requests = format!(
+        r#"[workload.register]
+        write.command = ["echo", "{error}", "{{key}}", "{{value}}"]
+        write.answers = [{{ match = "OK", outcome = "ok" }}]
+        read.command = ["echo", "{error}", "{{key}}"]
+        read.answers = [{{ match = 'VALUE (\d+)', outcome = "ok" }}]"#
+    );
+    let descriptor = system(&place, "['sh', '-c', 'echo ready; exec sleep 1000']", &requests);
+    let text = out(&doctor(
+        &place,
+        &descriptor,
+        &["--node-count", "1", "--recovery-time", "200ms"],
+    ));
+    assert!(
+        text.contains("reports a failed call") && !text.contains("'^request"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -54,7 +54,7 @@ const DISCONNECTED: [&str; 9] = [
 ];
 /// Errors of a client program itself. With its status 22, curl passes on the status of a response.
 static CLIENT_FAILURE: LazyLock<Regex> = LazyLock::new(|| {
-    let forms = r"command not found|\bsh: (\d+: )?\S+: not found|curl: \((\d|[^2]\d|2[^2])\)|Traceback \(most recent|Exception in thread";
+    let forms = r"command not found|\bsh: (\d+: )?\S+: not found|curl: \((\d|[^2]\d|2[^2])\)|Traceback \(most recent|Exception in thread|ConnectionPool\(host=";
     Regex::new(forms).expect("the pattern is valid")
 });
 const ERROR: [&str; 10] = [

@@ -30,7 +30,7 @@ fn each_protocol_gets_a_rule_of_its_own_kind_and_unsafe_rules_have_a_condition()
         ("read", "exit status 1", "cat: k7: No such file", r#"exit = 1, match = '(?i)no such', outcome = "ok", empty = true"#, IF_EMPTY),
         ("read", "status UNIMPLEMENTED", "Method not found!", r#"status = "UNIMPLEMENTED", match = '(?i)not found', outcome = "fail""#, ""),
         ("write", "-MOVED 7 n2", "", r#"reply = "-MOVED *", outcome = "fail""#, IF_NO_EFFECT),
-        ("write", "the response `BUSY (it's 7)`", "", r#"match = '^BUSY \(it', outcome = "fail""#, IF_NO_EFFECT),
+        ("write", "the response `BUSY (it's 7)`", "", r#"match = '^BUSY \(it.s \d', outcome = "fail""#, IF_NO_EFFECT),
         ("write", "the response `WAIT`", "", r#"match = '^WAIT$', outcome = "fail""#, IF_NO_EFFECT),
         ("read", "the response `NOTHING`", "", r#"match = '^NOTHING$', outcome = "ok", empty = true"#, IF_EMPTY),
     ];
@@ -200,6 +200,11 @@ fn a_transport_error_is_never_a_result() {
         ),
         ("exit status 0", "dial tcp: lookup n1: no such host", true),
         ("exit status 1", "read: connection reset by peer", false),
+        (
+            "exit status 0",
+            "HTTPConnectionPool(host='127.0.0.1', port=5000): Max ret…",
+            false,
+        ),
         ("exit status 127", "sh: 1: client: not found", false),
         ("status 404", "connect ECONNREFUSED 127.0.0.1:8002", false),
         ("the response `Broken pipe 32`", "", false),
