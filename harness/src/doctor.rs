@@ -290,9 +290,7 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
         return Ok(());
     }
     testbed.ready_at = Instant::now();
-    if let Some(advice) = crate::run::bytecode::for_start(&testbed.cluster) {
-        report.note(&advice);
-    }
+    let slow_start = crate::run::bytecode::for_start(&testbed.cluster);
     for (node, port) in localhost::unlisted_ports(&testbed.cluster).await {
         report.note(&format!(
             "{node} also listens on port {port}; add it to `ports` if other nodes use it"
@@ -301,6 +299,9 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
     let mut missing_rules = MissingRules::default();
     let working_session = check_workloads(target, &mut testbed, report, &mut missing_rules).await?;
     let lacks_localhost = localhost::check(&testbed, report).await;
+    if let Some(advice) = slow_start {
+        report.note(&advice);
+    }
     report_spins(&testbed, report).await;
     if target.system.node.primary.is_some() {
         check_primary(&testbed, report).await;

@@ -21,7 +21,7 @@ fn assert_doctor_names_key(place: &Place, descriptor: &str, network: &str) -> St
     let hint = after.lines().next().unwrap();
     assert!(hint.contains(KEY), "{text}");
     assert!(
-        !before.contains("failover_ms") && !text.contains("empty = true"),
+        !before.contains("failover_ms") && !before.contains("compileall") && !text.contains("empty = true"),
         "{text}"
     );
     hint.to_owned()
@@ -35,7 +35,14 @@ fn a_node_that_calls_its_peer_on_localhost_is_searched_after_the_advice() {
         let place = Place::new();
         let wrong = forwarding("localhost", habit);
         let path = place.write("system.toml", &wrong);
-        place.write("forwarding.py", include_str!("forwarding.py"));
+        // A library without bytecode gets advice too, which must come later.
+        std::fs::create_dir(place.directory.path().join("site-packages")).unwrap();
+        place.write("site-packages/library.py", "");
+        let imports = "import sys\nsys.path.append(sys.path[0] + '/site-packages')\nimport library\n";
+        place.write(
+            "forwarding.py",
+            &[imports, include_str!("forwarding.py")].concat(),
+        );
         let hint = assert_doctor_names_key(&place, &path, network);
         let arguments = format!("{path} --network {network} {SEARCH}");
         let text = words_of_test(&place, &arguments);
