@@ -198,7 +198,8 @@ fn a_draft_explains_the_placeholders_for_numbers_and_peers() {
     let start = "sleep {index} {peers}";
     let mut init = place.command(&["init", "--lang", "http", "--port", "500{index}", "--start", start]);
     let output = init.current_dir(place.directory.path()).output().unwrap();
-    let draft = fs::read_to_string(place.directory.path().join("system.toml")).expect(&out(&output));
+    assert!(output.status.success(), "{}", crate::place::err(&output));
+    let draft = fs::read_to_string(place.directory.path().join("system.toml")).unwrap();
     assert!(
         draft.contains("{index0} counts from 0") && draft.contains("{others} for every other node"),
         "{draft}"
