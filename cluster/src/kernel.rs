@@ -358,9 +358,13 @@ pub fn lack_input(descriptors: impl Iterator<Item = RawFd>) -> bool {
         events: libc::POLLIN,
         revents: 0,
     }));
+    if requests.is_empty() {
+        return true;
+    }
     // SAFETY: the pointer is to this many live requests. The call changes no file, so it need not own any.
-    requests.is_empty()
-        || unsafe { libc::poll(requests.as_mut_ptr(), requests.len() as libc::nfds_t, 0) } == 0
+    let ready = unsafe { libc::poll(requests.as_mut_ptr(), requests.len() as libc::nfds_t, 0) };
+    // A signal interrupts even a poll that does not wait, but only if it has found no input.
+    matches!(Errno::result(ready), Ok(0) | Err(Errno::EINTR))
 }
 
 /// Gives the process of a command a network with only a loopback interface, unless the machine refuses namespaces.
@@ -434,5 +438,36 @@ fn close_range(first: libc::c_uint, flags: libc::c_uint) {
             // SAFETY: as above. The callers have given up all these descriptors.
             unsafe { libc::close(descriptor) };
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Write;
+    use tokio::signal::unix::SignalKind;
+
+    #[tokio::test]
+    async fn a_signal_during_the_poll_is_not_taken_for_input() {
+        // Only a signal with a handler interrupts a call.
+        let _handler = tokio::signal::unix::signal(SignalKind::child()).unwrap();
+        let (reader, mut writer) = std::io::pipe().unwrap();
+        // Many descriptors make the poll long enough to be hit.
+        let lacks_input = || lack_input(std::iter::repeat_n(reader.as_raw_fd(), 200));
+        let (process, thread) = (Pid::this().as_raw(), nix::unistd::gettid().as_raw());
+        std::thread::scope(|scope| {
+            let sender = scope.spawn(|| {
+                for _ in 0..500 {
+                    // SAFETY: the call has no pointers, and the receiving thread outlives the scope.
+                    unsafe { libc::syscall(libc::SYS_tgkill, process, thread, libc::SIGCHLD) };
+                    std::thread::sleep(std::time::Duration::from_micros(100));
+                }
+            });
+            while !sender.is_finished() {
+                assert!(lacks_input());
+            }
+        });
+        writer.write_all(b"input").unwrap();
+        assert!(!lacks_input());
     }
 }
