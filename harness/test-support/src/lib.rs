@@ -3,6 +3,7 @@
 //! [`require`] checks the requirements of a live test, and [`isolate`] hides the user's shell settings from a
 //! child process, and kills that process if it hangs.
 
+mod earlier;
 mod http;
 mod isolation;
 mod measure;
@@ -13,6 +14,7 @@ mod snapshots;
 mod soak;
 mod watchdog;
 
+pub use earlier::{EARLIER, unpack_release, unpack_run};
 pub use http::http_client;
 pub use isolation::isolate;
 pub use measure::measure;

@@ -7,6 +7,7 @@ mod decree_logs;
 mod decrees;
 mod documents;
 mod earlier;
+mod earlier_outputs;
 mod earlier_steps;
 mod explanations;
 mod exports;

@@ -1,14 +1,12 @@
 //! Runs of earlier versions can be read, and runs of later versions are refused.
 //!
-//! `earlier/` has an invalid and a valid run of the first released version (commit 1ee83a8), without their
-//! pages and logs. Only the path of the nodes' program was changed. Never update these files: every later
-//! version has to read them.
+//! The tests use an invalid and a valid run of the first released version. `earlier_outputs` has all releases.
 
-use crate::place::{Place, ROOT, err, out};
+use crate::place::{Place, err, out};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
-use test_support::{NAMESPACES, require};
+use test_support::{NAMESPACES, require, unpack_release};
 
 const INVALID: &str = "20261219T230058Z-7171044";
 const VALID: &str = "20261219T230102Z-5091288";
@@ -17,17 +15,7 @@ const SENTENCE: &str = "Decree 2 was decided twice: first as 4, then as 6.";
 /// Creates a store with both runs.
 fn stored() -> Place {
     let place = Place::new();
-    for id in [INVALID, VALID] {
-        let directory = directory(&place, id);
-        fs::create_dir_all(&directory).unwrap();
-        let from = Path::new(ROOT)
-            .join("harness/tests/program/files/earlier")
-            .join(id);
-        for file in fs::read_dir(from).unwrap() {
-            let file = file.unwrap();
-            fs::copy(file.path(), directory.join(file.file_name())).unwrap();
-        }
-    }
+    unpack_release("1ee83a8", place.directory.path());
     place
 }
 

@@ -1,24 +1,13 @@
 //! The findings of stored stepped rounds do not fade.
-//!
-//! `earlier/stepped-*` are runs on the programs of the tutorials, without their pages and logs: `lost-write` and
-//! `disagreement` of commit db697dc0, the others of commit 6757eb05. Never update these files: every later version has to read them.
 
-use crate::place::{Place, ROOT};
+use crate::place::Place;
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Copies a run into the store, and returns its directory.
 fn stored(place: &Place, name: &str) -> PathBuf {
-    let from = Path::new(ROOT).join(format!("harness/tests/program/files/earlier/stepped-{name}"));
-    let options = read(&from.join("options.json"));
-    let [system, id] = ["system", "id"].map(|key| options[key].as_str().unwrap());
-    let directory = place.store().join(system).join(id);
-    fs::create_dir_all(&directory).unwrap();
-    for file in fs::read_dir(from).unwrap().map(Result::unwrap) {
-        fs::copy(file.path(), directory.join(file.file_name())).unwrap();
-    }
-    directory
+    test_support::unpack_run(&format!("stepped-{name}"), place.directory.path())
 }
 
 fn read(path: &Path) -> Value {

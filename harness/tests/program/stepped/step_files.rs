@@ -100,8 +100,6 @@ enum Use {
 use Use::{Exempt, PlayedBy};
 
 const OTHER_VERSION: Use = Exempt("needs version 0.22.1 of the library, and Debian 12 has 0.15.0");
-const OTHER_PROGRAM: Use =
-    Exempt("was recorded on a changed copy of the tutorial's Paxos, which was not kept");
 
 /// All other step files. A path may be the beginning of several paths.
 const ELSEWHERE: &[(&str, Use)] = &[
@@ -148,26 +146,6 @@ const ELSEWHERE: &[(&str, Use)] = &[
     (
         "harness/tests/program/descriptors/grpc/refusal.json",
         PlayedBy("descriptors/grpc.rs", "refusal.json"),
-    ),
-    (
-        "harness/tests/program/files/earlier/stepped-crash/",
-        OTHER_PROGRAM,
-    ),
-    (
-        "harness/tests/program/files/earlier/stepped-disagreement/",
-        Exempt("was recorded on a changed copy of the tutorial's Raft, which was not kept"),
-    ),
-    (
-        "harness/tests/program/files/earlier/stepped-lost-write/",
-        PlayedBy("stepped/step_files.rs", "stepped-lost-write/steps.json"),
-    ),
-    (
-        "harness/tests/program/files/earlier/stepped-invalid/",
-        PlayedBy("stepped/step_files.rs", "stepped-invalid/steps.json"),
-    ),
-    (
-        "harness/tests/program/files/earlier/stepped-stall/",
-        OTHER_PROGRAM,
     ),
     (
         "harness/tests/program/stepped/replays/steps.json",
@@ -347,20 +325,6 @@ fn soak_each_proof_of_a_planted_bug_fails_only_with_that_bug() {
         assert!(code == Some(1) || results["failure"].is_string(), "{faulty}");
         place.expect(0, &correct);
     }
-}
-
-#[test]
-#[ignore = "needs namespaces, Python"]
-fn a_step_file_that_an_earlier_release_has_stored_still_fails() {
-    require(&[NAMESPACES, PYTHON]);
-    let file = format!("{ROOT}/harness/tests/program/files/earlier/stepped-invalid/steps.json");
-    let test = format!("test {ROOT}/docs/examples/paxos.toml --set bug=accept-below-promise");
-    let text = Place::new().expect_words(1, &format!("{test} --no-shrink --schedule {file}"));
-    assert!(text.contains("was decided twice"), "{text}");
-    let file = format!("{ROOT}/harness/tests/program/files/earlier/stepped-lost-write/steps.json");
-    let test = format!("test {ROOT}/docs/examples/raft.toml --no-shrink --schedule {file}");
-    let text = Place::new().expect_words(1, &test);
-    assert!(text.contains("read null from k5"), "{text}");
 }
 
 /// Stored step files depend on these numbers. If they have to change, add a [`steps::Timing`].

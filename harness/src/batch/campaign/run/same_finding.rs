@@ -7,7 +7,6 @@ use regex::Regex;
 use results::export::Repetition;
 use results::{BlockOptions, FindingKind, Results, RunDir, annotation, final_block, junit_xml, markdown};
 use std::fs;
-use std::path::Path;
 use std::time::Duration;
 
 /// What the outputs of a stored run have to say.
@@ -25,13 +24,12 @@ struct Expected<'a> {
 
 /// Checks a copy of a stored run again, after a replacement in its files. Returns the report and the counterexample files.
 fn assert_outputs(run: &str, (old, new): (&str, &str), expected: &Expected<'_>) -> [String; 3] {
-    let (copy, fixtures) = (tempfile::tempdir().unwrap(), "tests/program/files/earlier");
-    let from = Path::new(env!("CARGO_MANIFEST_DIR")).join(fixtures).join(run);
-    for file in fs::read_dir(from).unwrap().map(Result::unwrap) {
+    let copy = tempfile::tempdir().unwrap();
+    let directory = RunDir::at(&test_support::unpack_run(run, copy.path()));
+    for file in fs::read_dir(directory.path()).unwrap().map(Result::unwrap) {
         let text = fs::read_to_string(file.path()).unwrap().replace(old, new);
-        fs::write(copy.path().join(file.file_name()), text).unwrap();
+        fs::write(file.path(), text).unwrap();
     }
-    let directory = RunDir::at(copy.path());
     let mut analysis = check_again(&directory).unwrap();
     // Without its options, the run is not added to a store.
     let info = analysis.info.take();
@@ -186,5 +184,5 @@ fn an_unmet_requirement_has_its_shares() {
         details: &[],
     };
     let requirement = (r#""options": {"#, r#""options": {"availability": 1.0,"#);
-    assert_outputs("20261219T230102Z-5091288", requirement, &expected);
+    assert_outputs("timed-valid", requirement, &expected);
 }
