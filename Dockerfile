@@ -11,7 +11,7 @@ RUN cargo build --release --locked -p harness
 FROM docker.io/library/debian:stable-slim AS base
 # The examples of the tutorials need Python.
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends libfaketime python3 \
+    && apt-get install -y --no-install-recommends python3 \
     && rm -rf /var/lib/apt/lists/*
 COPY docs/examples /usr/local/share/harness/docs/examples
 COPY *LICENSE* /usr/local/share/harness/

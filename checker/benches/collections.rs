@@ -6,7 +6,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
-use checker::{Limits, Model, Options, check_with};
+use checker::{Limits, Model, Settings};
 use history::read_file;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -229,12 +229,12 @@ fn main() {
     ]);
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.jsonl");
-    let options = Options {
+    let options = Settings {
         limits: Limits {
             time: Some(Duration::from_secs(60)),
             memory_bytes: Some(4 << 30),
         },
-        ..Options::default()
+        ..Settings::default()
     };
     println!("{operations} operations, {CLIENTS} clients");
     for case in cases {
@@ -246,7 +246,7 @@ fn main() {
         }
         generate(&path, case, operations);
         let (_, read) = timed(|| read_file(&path).unwrap().operations.len());
-        let (analysis, verdict) = timed(|| check_with(&read_file(&path).unwrap(), case.model, &options));
+        let (analysis, verdict) = timed(|| case.model.check(&read_file(&path).unwrap(), &options));
         let analysis = match analysis {
             Ok(analysis) => analysis,
             Err(error) => {

@@ -31,13 +31,14 @@ mod regular;
 mod sequential;
 mod versions;
 
-pub use crate::verdict::consistency::Consistency;
 pub use crate::verdict::guarantees::{Answer, Bound, Guarantee, RemainingGuarantees};
 pub use age::age;
-pub use context::{CONTEXT_CALLS, Context, WHOLE_MAX, context};
+pub use context::{WHOLE_MAX, context};
 pub use regular::regular;
 pub use sequential::{OrderConstraint, sequential};
-pub use versions::{VERSIONS_MAX, versions};
+pub use versions::versions;
+#[cfg(test)]
+use {context::CONTEXT_CALLS, versions::VERSIONS_MAX};
 
 use crate::{Budget, CallOf, SequentialSpec};
 use history::History;
@@ -261,28 +262,6 @@ fn without_irrelevant<S: SequentialSpec + ?Sized>(spec: &S, calls: &[CallOf<S>])
         .filter(|(index, call)| call.is_required() || relevant.binary_search(index).is_ok());
     kept.map(|(_, call)| call.clone()).collect()
 }
-
-#[doc(hidden)]
-pub use self::{
-    CONTEXT_CALLS as AROUND, context as around, remaining_guarantees as still_holds,
-    sequential as in_order_of_clients,
-};
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Guarantee`")]
-pub type StillHolds = Guarantee;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `RemainingGuarantees`")]
-pub type Still = RemainingGuarantees;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Context`")]
-pub type Around<S> = Context<S>;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `OrderConstraint`")]
-pub type Keeps = OrderConstraint;
 
 #[cfg(test)]
 mod tests;

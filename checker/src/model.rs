@@ -2,10 +2,11 @@
 //! histories.
 //!
 //! Sequential objects implement [`Checker`] through `objects`, and lists of anomalies through [`anomalies`].
-//! [`AnyModel`] is the public handle of a definition. No module here knows a particular model.
+//! [`Model`] is the public handle of a definition. No module here knows a particular model.
 //!
 //! Read next: [`definition`] for the declarations, [`handle`] for the steps of a check.
 
+pub mod analysis;
 pub mod anomalies;
 pub mod definition;
 mod excused;
@@ -16,12 +17,13 @@ pub mod loss;
 pub mod responses;
 pub mod results;
 pub mod settings;
+pub mod variant;
 
 pub(crate) use definition::{Definition, Inference};
 
 use crate::proof::counterexample::{self, Context};
 use crate::{
-    AnyAnalysis, AnyModel, CheckError, Consistency, Diagnoses, KeyCounts, MalformedResponse, Settings, Stats,
+    Analysis, CheckError, Consistency, Diagnoses, KeyCounts, MalformedResponse, Model, Settings, Stats,
     Violation, Watch,
 };
 use history::{Event, History};
@@ -30,15 +32,15 @@ use std::ops::Range;
 /// The input of a check. The history calls only the functions of the model.
 #[derive(Clone, Copy)]
 pub(crate) struct Task<'a> {
-    pub model: AnyModel,
+    pub model: Model,
     pub history: &'a History,
     pub settings: &'a Settings,
 }
 
 impl Task<'_> {
-    /// An analysis with the findings of `violations`. [`AnyModel::check`] adds the duration.
-    pub fn analysis(self, algorithm: &str, keys: KeyCounts, violations: Vec<Violation>) -> AnyAnalysis {
-        AnyAnalysis {
+    /// An analysis with the findings of `violations`. [`Model::check`] adds the duration.
+    pub fn analysis(self, algorithm: &str, keys: KeyCounts, violations: Vec<Violation>) -> Analysis {
+        Analysis {
             model: self.model,
             consistency: Consistency::Linearizable,
             verdict: keys.verdict(),
@@ -65,12 +67,8 @@ pub(crate) type Orders = Vec<(u32, Vec<u32>)>;
 /// Checks the histories of a model.
 pub(crate) trait Checker: Sync {
     /// Decides the verdict, and explains the violations. Adds the `diagnoses` that say more than their codes.
-    fn check(
-        &self,
-        task: Task<'_>,
-        watch: &Watch,
-        diagnoses: &mut Diagnoses,
-    ) -> Result<AnyAnalysis, CheckError>;
+    fn check(&self, task: Task<'_>, watch: &Watch, diagnoses: &mut Diagnoses)
+    -> Result<Analysis, CheckError>;
 
     /// The responses that no operation of the model can return.
     fn malformed_responses(&self, task: Task<'_>) -> Result<Vec<MalformedResponse>, CheckError>;

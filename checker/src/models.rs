@@ -24,37 +24,42 @@ pub mod unique_ids;
 pub mod versioned_register;
 pub mod watch;
 
+use crate::Model;
 use crate::model::Definition;
 
-/// All built-in models: the variants of [`Model`](crate::Model) in their order, and then the newer models.
-pub(crate) const ALL: &[&Definition] = &[
-    &decree::definition::DECREE,
-    &register::definition::CAS_REGISTER,
-    &max_register::definition::MAX_REGISTER,
-    &multi_register::definition::MULTI_REGISTER,
-    &append_string::definition::APPEND_STRING,
-    &append::definition::APPEND,
-    &set::definition::SET,
-    &counter::definition::COUNTER,
-    &unique_ids::definition::UNIQUE_IDS,
-    &eventual::definition::EVENTUAL_SET,
-    &eventual::definition::EVENTUAL_COUNTER,
-    &collection::definition::QUEUE,
-    &collection::definition::PRIORITY_QUEUE,
-    &collection::definition::STACK,
-    &semaphore::definition::MUTEX,
-    &lock::definition::OWNED_MUTEX,
-    &lock::definition::REENTRANT_MUTEX,
-    &lock::definition::FENCED_LOCK,
-    &semaphore::definition::SEMAPHORE,
-    &echo::definition::ECHO,
-    &kafka::definition::KAFKA,
-    &collection::definition::TOTAL_QUEUE,
-    &transactions::definition::READ_UNCOMMITTED,
-    &transactions::definition::READ_COMMITTED,
-    &transactions::definition::LIST_APPEND,
-    &transactions::definition::RW_REGISTER,
-    &watch::definition::WATCH,
-    &bank::definition::BANK,
-    &versioned_register::definition::VERSIONED_REGISTER,
-];
+impl Model {
+    pub(crate) const fn definition(self) -> &'static Definition {
+        match self {
+            Model::Decree => &decree::definition::DECREE,
+            Model::CasRegister => &register::definition::CAS_REGISTER,
+            Model::MaxRegister => &max_register::definition::MAX_REGISTER,
+            Model::MultiRegister => &multi_register::definition::MULTI_REGISTER,
+            Model::AppendString => &append_string::definition::APPEND_STRING,
+            Model::Append => &append::definition::APPEND,
+            Model::Set => &set::definition::SET,
+            Model::Counter => &counter::definition::COUNTER,
+            Model::UniqueIds => &unique_ids::definition::UNIQUE_IDS,
+            Model::EventualSet => &eventual::definition::EVENTUAL_SET,
+            Model::EventualCounter => &eventual::definition::EVENTUAL_COUNTER,
+            Model::Queue => &collection::definition::QUEUE,
+            Model::PriorityQueue => &collection::definition::PRIORITY_QUEUE,
+            Model::Stack => &collection::definition::STACK,
+            Model::Mutex => &semaphore::definition::MUTEX,
+            Model::OwnedMutex => &lock::definition::OWNED_MUTEX,
+            Model::ReentrantMutex => &lock::definition::REENTRANT_MUTEX,
+            Model::FencedLock => &lock::definition::FENCED_LOCK,
+            Model::Semaphore => &semaphore::definition::SEMAPHORE,
+            Model::Echo => &echo::definition::ECHO,
+            Model::Kafka => &kafka::definition::KAFKA,
+            Model::TotalQueue => &collection::definition::TOTAL_QUEUE,
+            Model::ReadUncommitted => &transactions::definition::READ_UNCOMMITTED,
+            Model::ReadCommitted => &transactions::definition::READ_COMMITTED,
+            Model::ListAppend => &transactions::definition::LIST_APPEND,
+            Model::RwRegister => &transactions::definition::RW_REGISTER,
+            Model::Watch => &watch::definition::WATCH,
+            Model::Bank => &bank::definition::BANK,
+            Model::VersionedRegister => &versioned_register::definition::VERSIONED_REGISTER,
+            Model::Custom(custom) => custom.0,
+        }
+    }
+}

@@ -9,11 +9,3 @@ pub(crate) mod watch;
 
 #[doc(inline)]
 pub use linearizable_core::search::*;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `SearchResult`")]
-pub type Judgement = crate::SearchResult;
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Inconclusive`")]
-pub type Stuck = crate::Inconclusive;

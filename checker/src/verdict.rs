@@ -1,6 +1,6 @@
 //! What a check returns: the verdict, violations with their kinds and sentences, and errors.
 //!
-//! Read next: [`analysis`] for the result of a check, [`kind`] for the kinds of violation.
+//! Read next: [`analysis`] for the parts of a result, [`kind`] for the kinds of violation.
 
 pub mod analysis;
 pub mod consistency;
@@ -12,4 +12,4 @@ pub mod kind;
 pub mod label;
 pub mod sentence;
 pub mod severity;
-pub mod variant;
+pub mod stored;

@@ -4,42 +4,35 @@
 //! faults of its rate ([`ClockScope`]).
 //!
 //! Two observations confirm that a fault took effect. A probe program measures the clock's offset
-//! ([`Clock::measure`]), and the mechanism reports whether the node has read the clock at all
+//! ([`Clock::measure`]), and the clock reports whether the node has read the clock at all
 //! ([`ClockReading::node_read_clock`]).
 //!
-//! Read next: `clock_setting` for the arithmetic, `vdso` for the way into the node's programs, `faketime` for the
-//! fallback, `mechanism` for the choice between them, `strobe` for a clock that jumps back and forth,
-//! `virtual_time` for the virtual clocks of a cluster.
+//! Read next: `clock_setting` for the arithmetic, `vdso` for the way into the node's programs, `strobe` for a clock
+//! that jumps back and forth, `virtual_time` for the virtual clocks of a cluster.
 
-mod driver;
-mod faketime;
-mod mechanism;
 mod probe;
 mod strobe;
 mod vdso;
 pub(crate) mod virtual_time;
 
 pub use crate::clock_setting::ClockScope;
-pub(crate) use mechanism::Mechanism;
 pub(crate) use vdso::resumed::ResumedClock;
+pub(crate) use vdso::{Redirection, prepare};
 
 use crate::clock_setting::Setting;
 use crate::error::{Context, Error, Missing, failure};
 use crate::kernel::trace::Tracing;
 use crate::threads::{lock, run_blocking};
 use descriptor::{CommandLine, SharedDirectory};
-use driver::Driver;
 use history::fault::ClockEffect;
-use std::io;
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use strobe::Strobe;
+use vdso::VdsoClock;
 
 const NS_IN_MS: i128 = 1_000_000;
 
-/// A command that begins with these words keeps the true time. They remove libfaketime, and mean the same for
-/// the vDSO.
+/// A command that begins with these words keeps the true time, and is not traced.
 const EXEMPTION: [&str; 3] = ["env", "-u", "LD_PRELOAD"];
 
 /// A measurement of a clock's offset.
@@ -70,7 +63,7 @@ pub(crate) fn unavailable(missing: Missing) -> Error {
     Error::lacking("give the nodes adjustable clocks", missing)
 }
 
-/// The clock of one node. Dropping it kills the node's programs, if they are traced.
+/// The clock of one node. Dropping it kills the node's programs.
 #[derive(Debug)]
 pub struct Clock {
     strobe: Mutex<Option<Strobe>>,
@@ -82,7 +75,7 @@ pub struct Clock {
 #[derive(Debug)]
 struct Shared {
     node: String,
-    driver: Box<dyn Driver>,
+    clock: VdsoClock,
     /// Whether the node has read the clock since the fault began.
     node_read_clock: Mutex<bool>,
 }
@@ -91,49 +84,40 @@ impl Clock {
     /// Creates a clock that shows the true time. `in_image` is for a node in a container image.
     pub(crate) fn new(
         node: &str,
-        mechanism: &Mechanism,
+        redirection: &Redirection,
         scope: ClockScope,
         in_image: bool,
     ) -> Result<Clock, Error> {
-        mechanism.check_scope(scope).map_err(unavailable)?;
-        let driver = mechanism.driver(node, scope, in_image);
+        let clock = VdsoClock::new(node, redirection, scope, in_image);
         Ok(Clock {
             strobe: Mutex::new(None),
             scope,
             shared: Arc::new(Shared {
                 node: node.to_owned(),
-                driver: driver.context(format_args!("cannot create the clock of {node}"))?,
+                clock: clock.context(format_args!("cannot create the clock of {node}"))?,
                 node_read_clock: Mutex::new(false),
             }),
         })
     }
 
-    /// Sets up a command to use this clock. `image` is the root file system of the node's container image.
-    pub(crate) fn adapt_command(&self, command: &mut CommandLine, image: Option<&Path>) -> Result<(), Error> {
-        self.shared
-            .driver
-            .adapt_command(command, image)
-            .map_err(unavailable)
+    /// Sets up a command outside a container image to use this clock.
+    pub(crate) fn adapt_command(&self, command: &mut CommandLine) {
+        self.shared.clock.adapt_command(command);
     }
 
     /// How the process of a command gets traced, if it has to be.
     pub(crate) fn tracing(&self, command: &CommandLine) -> Option<&Tracing> {
-        self.shared.driver.tracing().filter(|_| !is_exempt(command))
+        (!is_exempt(command)).then_some(&self.shared.clock.tracer.tracing)
     }
 
-    /// The node's tracer, if it has one.
-    pub(crate) fn tracer(&self) -> Option<nix::unistd::Pid> {
-        self.shared.driver.tracer()
+    /// The node's tracer.
+    pub(crate) fn tracer(&self) -> nix::unistd::Pid {
+        self.shared.clock.tracer.pid
     }
 
     /// The directories to mount into a container node so that it can use this clock.
     pub(crate) fn directories(&self) -> Vec<SharedDirectory> {
-        self.shared.driver.directories()
-    }
-
-    /// Prepares the next start of the node. `shared_memory` is the node's `/dev/shm`.
-    pub(crate) fn prepare_start(&self, shared_memory: &Path) -> io::Result<()> {
-        self.shared.driver.prepare_start(shared_memory)
+        vec![self.shared.clock.shared_directory()]
     }
 
     /// Applies a fault to the wall clock, replacing the previous fault. An offset is relative to the true time; a
@@ -141,7 +125,7 @@ impl Clock {
     /// previous strobe, or 0 if there was none.
     ///
     /// # Errors
-    /// When the clock's file cannot be written.
+    /// When the thread of a strobe cannot be started.
     pub fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
         self.apply(effect, 1000)
     }
@@ -167,12 +151,15 @@ impl Clock {
             ClockEffect::Offset { ms } | ClockEffect::Strobe { ms, .. } => offset(ms),
             ClockEffect::Rate { per_mille } => before.at_rate(per_mille, now_ns),
         };
-        self.shared.change(&next, monotonic_per_mille)?;
+        self.shared.clock.change(&next, monotonic_per_mille);
         self.shared.forget_reads();
         if let ClockEffect::Strobe { ms, period_ms } = effect {
             let shared = Arc::clone(&self.shared);
-            let jump =
-                move |is_right: bool| shared.change(&|_, _| offset(if is_right { 0 } else { ms }), 1000);
+            let jump = move |is_right: bool| {
+                shared
+                    .clock
+                    .change(&|_, _| offset(if is_right { 0 } else { ms }), 1000)
+            };
             let every = Duration::from_millis(period_ms.max(1));
             let started = Strobe::start(&self.shared.node, every, jump);
             *strobe = Some(started.context("cannot start a strobe")?);
@@ -196,29 +183,24 @@ impl Clock {
 }
 
 impl Shared {
-    fn change(&self, wall: &dyn Fn(Setting, i128) -> Setting, monotonic_per_mille: u64) -> Result<(), Error> {
-        let changed = self.driver.change(wall, monotonic_per_mille);
-        changed.context(format_args!("cannot set the clock of {}", self.node))
-    }
-
     fn forget_reads(&self) {
         let mut node_read_clock = lock(&self.node_read_clock);
-        self.driver.was_read();
+        self.clock.was_read();
         *node_read_clock = false;
     }
 
     fn measure(&self) -> Result<ClockReading, Error> {
         let node_read_clock = {
             let mut known = lock(&self.node_read_clock);
-            *known |= self.driver.was_read();
+            *known |= self.clock.was_read();
             *known
         };
-        let sample = self.driver.sample();
+        let sample = self.clock.sample();
         // Discard the probe's own read. A simultaneous read by the node is lost too, which only understates the
         // effect.
-        self.driver.was_read();
+        self.clock.was_read();
         let sample = sample.context(format_args!("cannot read the clock of {}", self.node))?;
-        let setting = self.driver.setting();
+        let setting = self.clock.setting();
         let expected = setting.offset_at(i128::midpoint(sample.before_ns, sample.after_ns));
         Ok(ClockReading {
             offset_ns: clamp_to_i64(sample.offset_ns()),

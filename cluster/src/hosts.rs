@@ -175,16 +175,13 @@ impl Hosts {
         Ok(())
     }
 
-    /// Checks which faults each node's host supports, with a reason for each unsupported fault. `argv` is the
-    /// nodes' command, if its program is installed on the hosts.
+    /// Checks which faults each node's host supports, with a reason for each unsupported fault.
     ///
     /// # Errors
     /// If a host does not respond.
-    pub fn examine(&self, argv: Option<&[String]>) -> Result<Vec<(String, Vec<Ability>)>, Error> {
+    pub fn examine(&self) -> Result<Vec<(String, Vec<Ability>)>, Error> {
         in_parallel(&self.members, |member| {
-            match member.connection.call(Call::Examine {
-                argv: argv.map(<[String]>::to_vec),
-            })? {
+            match member.connection.call(Call::Examine {})? {
                 Answer::Abilities(abilities) => Ok((member.connection.node().to_owned(), abilities)),
                 _ => Err(unexpected_response()),
             }

@@ -13,7 +13,7 @@
 //! - Virtual time, for running one step at a time: [`Cluster::begin_virtual_time`], [`Cluster::is_harness_idle`].
 //! - Membership changes: [`Cluster::remove_member`], [`Cluster::add_member`].
 //!
-//! Each node has a [`machine`]: the local machine, a container, or one of the remote [`hosts`]. A [`Site`]
+//! Each node has a `machine`: the local machine, a container, or one of the remote [`hosts`]. A [`Site`]
 //! chooses the machines and the [`network`] backend. Both declare their [`Capabilities`].
 //!
 //! Local nodes run in a [`sandbox`] of Linux namespaces, so nothing outlives a run. Where namespaces are
@@ -27,7 +27,7 @@
 
 mod access;
 mod capabilities;
-pub mod clock;
+mod clock;
 mod clock_setting;
 pub mod cluster;
 mod error;
@@ -38,7 +38,7 @@ mod kernel;
 mod limit;
 mod listening;
 pub mod log;
-pub mod machine;
+mod machine;
 pub mod network;
 mod node_files;
 mod pod;

@@ -10,7 +10,7 @@ pub(crate) mod remote;
 
 pub use devices::{NodeBreakpoint, NodeClock, NodeDisk};
 
-use crate::clock::{ClockScope, Mechanism};
+use crate::clock::{ClockScope, Redirection};
 use crate::error::Error;
 use crate::files::utf8;
 use crate::process::{OnExit, Process, ProcessSpec};
@@ -51,9 +51,7 @@ pub(crate) trait Machine: Debug + Send + Sync {
     fn clear_data(&self, recipe: &NodeRecipe) -> Result<(), Error>;
 
     /// Adds the environment variables that make a command use the node's clock.
-    fn adapt_command(&self, _recipe: &NodeRecipe, _command: &mut CommandLine) -> Result<(), Error> {
-        Ok(())
-    }
+    fn adapt_command(&self, _command: &mut CommandLine) {}
 
     /// Prepares the machine to run `commands`, which cover all versions.
     fn install(
@@ -171,5 +169,5 @@ pub(crate) struct Sandboxed {
     /// The node's network namespace.
     pub network: Arc<OwnedFd>,
     /// How to create the clock, if the run has adjustable clocks.
-    pub clocks: Option<(Arc<Mechanism>, ClockScope)>,
+    pub clocks: Option<(Arc<Redirection>, ClockScope)>,
 }

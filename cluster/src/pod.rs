@@ -42,7 +42,7 @@ pub(crate) fn privileged_fix_or(fix: &str, on_node: &str) -> String {
 }
 
 fn setting(fields: &str) -> String {
-    format!("set {fields} in the securityContext of the pod's container (see `harness docs kubernetes`)")
+    format!("set {fields} in the securityContext of the pod's container (see `harness docs hosts`)")
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 //! `harness doctor` reports the results. A test run probes in advance only the capabilities that certain
 //! faults need; other missing capabilities fail on first use, with the same reasons and remedies.
 
-use crate::clock::Mechanism;
 use crate::error::{Error, Missing};
 use crate::kernel;
 use crate::network::{Addressing, Network};
@@ -114,21 +113,10 @@ const DISK_STEPS: [ProbeStep; 2] = [STEPS[0], STEPS[4]];
 /// # Errors
 /// When the probe itself cannot run.
 pub fn clocks() -> Result<Capability, SandboxError> {
-    clocks_for(&|_| Ok(()))
-}
-
-/// Like [`clocks`], but the mechanism must also pass `check`.
-pub(crate) fn clocks_for(
-    check: &dyn Fn(&Mechanism) -> Result<(), Missing>,
-) -> Result<Capability, SandboxError> {
     let step = ProbeStep {
         name: "clock faults",
         required: false,
-        run: &|| {
-            let mechanism = Mechanism::prepare()?;
-            check(&mechanism)?;
-            Ok(format!("through {}", mechanism.description()))
-        },
+        run: &|| crate::clock::prepare().map(|_| "through the vDSO, for every program".to_owned()),
     };
     last_of(&[STEPS[0], step])
 }

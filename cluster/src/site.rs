@@ -3,10 +3,10 @@
 //! A [`Placement`] is the choice as plain data, for plans. A [`Site`] is the same choice with its connections.
 
 use crate::capabilities::Capabilities;
-use crate::clock::{self, ClockScope, Mechanism};
+use crate::clock::{self, ClockScope};
 use crate::error::{Context, Error, Missing, failure};
 use crate::hosts::{AbilityKind, HostList, HostRules, Hosts};
-use crate::machine::container::{self, Container};
+use crate::machine::container::Container;
 use crate::machine::local::{Local, LocalCapabilities, Unsandboxed};
 use crate::machine::remote::Remote;
 use crate::machine::remote::capabilities::{AttachedService, RemoteCapabilities, check_descriptor};
@@ -15,7 +15,7 @@ use crate::network::{Addressing, Backend, Network};
 use crate::process::reaper;
 use crate::sandbox::Ids;
 use crate::threads::run_blocking;
-use descriptor::{CommandLine, NodeInfo, NodeRecipe, System, all_ports};
+use descriptor::{NodeInfo, NodeRecipe, System, all_ports};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -198,21 +198,15 @@ impl Site {
         self.backend().info().needs_sandbox.then_some(ids)
     }
 
-    /// Probes the capabilities of the machines for nodes with these commands. Local probes are lazy, so
-    /// query the result before entering the sandbox.
+    /// Probes the capabilities of the machines. Local probes are lazy, so query the result before entering the sandbox.
     ///
     /// # Errors
     /// If the nodes cannot run there at all.
-    pub fn probe(
-        &self,
-        recipe: &NodeRecipe,
-        commands: Vec<CommandLine>,
-    ) -> Result<Box<dyn Capabilities>, Error> {
-        Ok(match (self, &recipe.image) {
-            (Site::Local(_), None) => Box::new(LocalCapabilities::new(commands)),
-            (Site::Local(_), Some(image)) => Box::new(container::capabilities(image, commands)),
-            (Site::Hosts(hosts), _) => {
-                let capabilities = RemoteCapabilities::examine(hosts, Some(recipe))?;
+    pub fn probe(&self) -> Result<Box<dyn Capabilities>, Error> {
+        Ok(match self {
+            Site::Local(_) => Box::new(LocalCapabilities::default()),
+            Site::Hosts(hosts) => {
+                let capabilities = RemoteCapabilities::examine(hosts)?;
                 if let Some(reason) = capabilities.lacks(AbilityKind::Node) {
                     return Err(failure!("cannot test the services of the hosts: {reason}"));
                 }
@@ -251,7 +245,7 @@ impl Site {
                 Ok(Box::new(Unsandboxed::new(spec, network)?))
             }));
         }
-        let prepare = |scope| Mechanism::prepare().map(|mechanism| (Arc::new(mechanism), scope));
+        let prepare = |scope| clock::prepare().map(|redirection| (Arc::new(redirection), scope));
         let clocks = clocks.map(prepare).transpose().map_err(clock::unavailable)?;
         Ok(Box::new(move |spec, network| {
             let sandboxed = Sandboxed {

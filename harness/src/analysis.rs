@@ -23,7 +23,7 @@ pub use saving::write_report_without_verdict;
 pub use settings::{CheckSettings, complete_settings};
 
 use anyhow::{Context, Result};
-use checker::{AnyAnalysis, AnyModel, Watch};
+use checker::{Analysis, Model, Watch};
 use evidence::Writer;
 use evidence::coverage::Coverage;
 use history::{History, Import, Imported};
@@ -41,7 +41,7 @@ pub struct RunAnalysis {
     /// The remarks about how the file was read. The results have them too.
     pub reading_remarks: Vec<String>,
     history: History,
-    analysis: AnyAnalysis,
+    analysis: Analysis,
     coverage: Coverage,
     checker_settings: checker::Settings,
 }
@@ -95,8 +95,8 @@ impl RunAnalysis {
     }
 
     /// The model that the run itself is checked against.
-    pub fn stored_model(&self) -> Option<AnyModel> {
+    pub fn stored_model(&self) -> Option<Model> {
         let header = self.history.header.as_ref()?;
-        AnyModel::from_name(&header.model)
+        Model::from_name(&header.model)
     }
 }

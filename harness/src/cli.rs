@@ -162,7 +162,7 @@ pub enum Command {
     #[command(hide = true)]
     Agent {
         /// Directory for the files of all runs
-        #[arg(long, alias = "folder")]
+        #[arg(long)]
         directory: PathBuf,
         /// Enable disk and clock faults for the node
         #[arg(long)]

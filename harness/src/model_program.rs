@@ -14,7 +14,7 @@ pub use program::Gaps;
 
 use crate::process::mutex::lock;
 use anyhow::{Context, Result, anyhow, ensure};
-use checker::{AnyAnalysis, AnyModel, Verdict};
+use checker::{Analysis, Model, Verdict};
 use program::ModelProgram;
 use results::text::{counted, stretch, visible};
 use std::fs::File;
@@ -35,28 +35,27 @@ const CONFIRMATION_TIME_MIN: Duration = Duration::from_secs(1);
 const UNCONFIRMED_REMARK: &str = "--checker-timeout ended the test that the model responds to a repeated request in \
                                   the same way. The verdict assumes that it does.";
 
-static MODELS: Mutex<Vec<(AnyModel, ModelProgram)>> = Mutex::new(Vec::new());
+static MODELS: Mutex<Vec<(Model, ModelProgram)>> = Mutex::new(Vec::new());
 
-fn register(name: &str, program: ModelProgram) -> AnyModel {
+fn register(name: &str, program: ModelProgram) -> Model {
     let mut models = lock(&MODELS);
-    let is_same =
-        |known: &&(AnyModel, ModelProgram)| known.0.name() == name && known.1.has_program_of(&program);
+    let is_same = |known: &&(Model, ModelProgram)| known.0.name() == name && known.1.has_program_of(&program);
     if let Some((model, _)) = models.iter().find(is_same) {
         return *model;
     }
-    let model = AnyModel::of_text_machine(name, program.clone());
+    let model = Model::of_text_machine(name, program.clone());
     models.push((model, program));
     model
 }
 
-fn program_of(model: AnyModel) -> Option<ModelProgram> {
+fn program_of(model: Model) -> Option<ModelProgram> {
     let models = lock(&MODELS);
     let found = models.iter().find(|(known, _)| *known == model);
     found.map(|(_, program)| program.clone())
 }
 
 /// The model of `--model ./model.py` or `--model 'python3 ./model.py'`.
-pub fn of_option(text: &str) -> Result<AnyModel> {
+pub fn of_option(text: &str) -> Result<Model> {
     // A configuration file is found without being named, perhaps in the directory of someone else's run.
     let joined = format!("--model={text}");
     ensure!(
@@ -73,19 +72,19 @@ pub fn of_option(text: &str) -> Result<AnyModel> {
 }
 
 /// The model of a workload in a descriptor.
-pub fn of_workload(workload: &str, command: Vec<String>) -> AnyModel {
+pub fn of_workload(workload: &str, command: Vec<String>) -> Model {
     register(&format!("{PREFIX}{workload}"), ModelProgram::of_program(command))
 }
 
 /// The model of a stored run, which knows only the recorded responses and executes nothing.
-pub fn recorded(name: &str, file: &Path, gaps: Gaps) -> Result<AnyModel> {
+pub fn recorded(name: &str, file: &Path, gaps: Gaps) -> Result<Model> {
     let read = || ModelProgram::of_record(BufReader::new(File::open(file)?), gaps);
     let program = read().map_err(|error| anyhow!("cannot read {}: {error}; {REMEDY}", file.display()))?;
     Ok(register(&visible(name, 200), program))
 }
 
 /// Whether a check has sent a [`recorded`] model a request that the run has not recorded.
-pub fn has_met_gap(model: AnyModel) -> bool {
+pub fn has_met_gap(model: Model) -> bool {
     program_of(model).is_some_and(|program| program.has_met_gap())
 }
 
@@ -98,34 +97,34 @@ pub fn is_custom_name(name: &str) -> bool {
     name.starts_with(PREFIX)
 }
 
-pub fn is_custom(model: AnyModel) -> bool {
+pub fn is_custom(model: Model) -> bool {
     program_of(model).is_some()
 }
 
 /// The functions that a model declares read-only. Empty until [`confirm`] has started the model.
-pub fn read_only(model: AnyModel) -> Vec<String> {
+pub fn read_only(model: Model) -> Vec<String> {
     program_of(model).map_or_else(Vec::new, |program| program.read_only().to_vec())
 }
 
 /// The last request that a model refused during a check, and its response.
-pub fn last_refusal(model: AnyModel) -> Option<(Arc<str>, Arc<str>)> {
+pub fn last_refusal(model: Model) -> Option<(Arc<str>, Arc<str>)> {
     program_of(model)?.last_refusal()
 }
 
 /// Starts the program of a model if necessary, and repeats every request that it has answered only once. Does
 /// nothing for a built-in model.
-pub fn confirm(model: AnyModel) -> Result<()> {
+pub fn confirm(model: Model) -> Result<()> {
     confirm_until(model, None).map(drop)
 }
 
-fn confirm_until(model: AnyModel, deadline: Option<Instant>) -> Result<bool> {
+fn confirm_until(model: Model, deadline: Option<Instant>) -> Result<bool> {
     let confirmed = program_of(model).map_or(Ok(true), |program| program.confirm(deadline));
     confirmed.map_err(|problem| anyhow!("the model `{}` failed: {problem}", model.name()))
 }
 
 /// Like [`confirm`], within the time that a check has left. Call this before showing its verdict. Returns a remark
 /// if the program was too slow for the check or for the confirmation.
-pub fn confirm_check(analysis: &AnyAnalysis) -> Result<Option<String>> {
+pub fn confirm_check(analysis: &Analysis) -> Result<Option<String>> {
     if analysis.verdict == Verdict::Unknown {
         let program =
             program_of(analysis.model).filter(|it| it.has_program() && analysis.reached_time_limit());
@@ -146,7 +145,7 @@ fn speed_remark((responses, waited): (u32, Duration)) -> String {
 }
 
 /// Writes the responses of a model's program for [`recorded`]. Does nothing for other models.
-pub fn save_responses(model: AnyModel, file: &Path) -> Result<()> {
+pub fn save_responses(model: Model, file: &Path) -> Result<()> {
     let Some(program) = program_of(model).filter(ModelProgram::has_program) else {
         return Ok(());
     };

@@ -32,10 +32,7 @@ const ALLOWED: [(&str, &[&str]); 21] = [
     ),
     ("images", &["history", "test-images", "test-support"]),
     ("test-images", &["images"]),
-    (
-        "nemesis",
-        &["cluster", "descriptor", "disk", "history", "test-support"],
-    ),
+    ("nemesis", &["cluster", "descriptor", "disk", "history"]),
     ("paxos", &["test-support"]),
     ("payload", &[]),
     ("steps", &[]),
@@ -410,7 +407,7 @@ fn matching_lines(src: &str, allowed: &[&str], pattern: &Regex) -> Vec<String> {
 
 #[test]
 fn only_the_models_name_a_particular_model() {
-    let names = Vec::from_iter(checker::AnyModel::all().map(checker::AnyModel::name)).join("|");
+    let names = Vec::from_iter(checker::Model::ALL.into_iter().map(checker::Model::name)).join("|");
     let pattern = format!(
         r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})"|noun\(\) [!=]= "|model\.(name|noun|variant)\(\) \{{"#
     );

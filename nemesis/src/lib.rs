@@ -17,9 +17,9 @@ pub mod interval;
 pub mod package;
 pub mod random;
 
-pub mod role;
+mod role;
 pub mod schedule;
-pub mod target;
+mod target;
 
 pub use executor::{
     ChosenClient, ClientControl, Crash, Execution, FailoverWait, Journal, UpdateCount, execute,

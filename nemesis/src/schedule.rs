@@ -233,9 +233,11 @@ impl PlannedFault {
     /// The name for the history; `None` if `fault` describes the fault.
     pub(crate) fn name(&self) -> Option<FaultName> {
         let (kind, action) = self.extension()?;
-        let mut name = FaultName::default();
-        (name.id, name.kind, name.action) = (self.id, kind.to_owned(), action);
-        Some(name)
+        Some(FaultName {
+            id: self.id,
+            kind: kind.to_owned(),
+            action,
+        })
     }
 
     /// The events that the fault waits for.

@@ -1,58 +1,53 @@
-//! Snapshots of the schedules for fixed seeds. A change here gives users different faults for the same
-//! `--seed`.
-//!
-//! Each file in `tests/schedules/` is a case: a request and its faults. To add one, copy a file, change the
-//! request and run `INSTA_UPDATE=always cargo test -p nemesis --test schedules`.
+//! A seed determines its schedule, and a stored schedule is read as it was generated. Another version of the
+//! harness may generate other faults from the same seed.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on ends")]
-
-use nemesis::schedule::SCHEMA;
 use nemesis::{FailoverTime, Interval, Request, Schedule};
-use serde_json::Value;
-use std::path::Path;
 use std::time::Duration;
 
-/// Generates the faults of a request: `{"nemesis": "kill,disk", "nodes": 5, "seconds": 8, "seed": 1}`.
-/// Systems with a primary have `failover_ms`.
-fn generate(request: &str) -> (Schedule, Vec<String>) {
-    let request: Value = serde_json::from_str(request).expect("the first line is the request");
-    let nodes = 1..=request["nodes"].as_u64().unwrap();
-    let nodes: Vec<String> = nodes.map(|number| format!("n{number}")).collect();
-    let failover_ms = request["failover_ms"].as_u64();
-    let schedule = Schedule::generate(&Request {
-        packages: &nemesis::parse(request["nemesis"].as_str().unwrap()).unwrap(),
-        versions: &[],
-        nodes: &nodes,
-        interval: Interval::Mean(Duration::from_millis(500)),
-        time_limit: Duration::from_secs(request["seconds"].as_u64().unwrap()),
-        seed: request["seed"].as_u64().unwrap(),
-        outage: None,
-        failover: failover_ms.map(|ms| FailoverTime::Declared(Duration::from_millis(ms))),
-    });
-    (schedule.unwrap(), nodes)
-}
+const TIME_LIMIT: Duration = Duration::from_secs(16);
+
+/// The value of `--nemesis`, the number of nodes, and the failover time in milliseconds of a system with a primary.
+const REQUESTS: [(&str, usize, Option<u64>); 15] = [
+    ("all", 5, None),
+    ("client-pause,client-kill", 3, None),
+    ("clock", 5, None),
+    ("disk:read-error+flip-bits+stale-blocks", 3, None),
+    ("disk", 5, None),
+    ("kill", 5, None),
+    ("member", 5, None),
+    ("packet:corrupt-past-checksum", 3, None),
+    ("packet", 5, None),
+    ("partition", 5, None),
+    ("pause", 3, None),
+    ("kill,disk:slow", 5, None),
+    ("partition:steady,kill:majority+steady", 5, None),
+    ("terminate:one+majority", 3, None),
+    ("partition,kill,pause,packet", 5, Some(2000)),
+];
 
 #[test]
-fn a_seed_gives_the_same_schedule_in_every_version() {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules");
-    for (name, text) in test_support::snapshot_cases(&directory) {
-        let request = text.lines().next().unwrap_or_default();
-        let (schedule, nodes) = generate(request);
-        let faults: Vec<String> = schedule
-            .faults
-            .iter()
-            .map(|fault| serde_json::to_string(fault).unwrap())
-            .collect();
-        let now = format!("{request}\n{}\n", faults.join("\n"));
-        insta::with_settings!({ snapshot_path => &directory, prepend_module_to_snapshot => false, omit_expression => true }, {
-            insta::assert_snapshot!(name.as_str(), now);
-        });
-        let stored = format!(
-            r#"{{"schema": "{SCHEMA}", "seed": {}, "faults": [{}]}}"#,
-            schedule.seed,
-            faults.join(",")
-        );
-        let read = Schedule::from_json(&stored, &nodes, Duration::from_secs(60)).unwrap();
-        assert_eq!(read, schedule, "{name}");
+fn a_seed_determines_the_schedule_and_its_file_preserves_it() {
+    for (nemesis, nodes, failover_ms) in REQUESTS {
+        let nodes: Vec<String> = (1..=nodes).map(|number| format!("n{number}")).collect();
+        let generate = |seed| {
+            let schedule = Schedule::generate(&Request {
+                packages: &nemesis::parse(nemesis).unwrap(),
+                versions: &[],
+                nodes: &nodes,
+                interval: Interval::Mean(Duration::from_millis(500)),
+                time_limit: TIME_LIMIT,
+                seed,
+                outage: None,
+                failover: failover_ms.map(|ms| FailoverTime::Declared(Duration::from_millis(ms))),
+            });
+            schedule.unwrap()
+        };
+        let schedule = generate(1);
+        assert_eq!(generate(1), schedule, "{nemesis}");
+        assert_ne!(generate(2).faults, schedule.faults, "{nemesis}");
+        let stored =
+            serde_json::json!({"schema": nemesis::schedule::SCHEMA, "seed": 1, "faults": schedule.faults});
+        let read = Schedule::from_json(&stored.to_string(), &nodes, TIME_LIMIT).unwrap();
+        assert_eq!(read, schedule, "{nemesis}");
     }
 }

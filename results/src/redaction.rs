@@ -8,7 +8,7 @@
 mod passwords;
 mod trace;
 
-use checker::{AnyAnalysis, Span};
+use checker::{Analysis, Span};
 use history::{History, Note, Values};
 use regex::Regex;
 use serde::Serialize;
@@ -236,7 +236,7 @@ impl Redaction {
     }
 
     /// Returns a redacted copy of an analysis.
-    pub(crate) fn analysis<'a>(&self, analysis: &'a AnyAnalysis) -> Cow<'a, AnyAnalysis> {
+    pub(crate) fn analysis<'a>(&self, analysis: &'a Analysis) -> Cow<'a, Analysis> {
         if analysis.violations.is_empty() {
             return Cow::Borrowed(analysis);
         }
@@ -469,8 +469,7 @@ mod tests {
     #[test]
     fn an_analysis_is_redacted_in_all_its_texts() {
         let history = stale_read();
-        let analysis =
-            checker::AnyAnalysis::from(checker::check(&history, checker::Model::CasRegister).unwrap());
+        let analysis = checker::check(&history, checker::Model::CasRegister).unwrap();
         assert!(format!("{analysis:?}").contains("pin"), "there is text to redact");
         let redaction = Redaction::parse(r"pin \d").unwrap();
         let redacted = format!(
@@ -484,8 +483,7 @@ mod tests {
     #[test]
     fn a_document_keeps_only_its_identifiers_if_everything_is_redacted() {
         let history = stale_read();
-        let analysis =
-            checker::AnyAnalysis::from(checker::check(&history, checker::Model::CasRegister).unwrap());
+        let analysis = checker::check(&history, checker::Model::CasRegister).unwrap();
         let coverage = evidence::Coverage::new(&history);
         let mut results = Results::new(None, &history, &analysis, &coverage);
         let original = results.clone();

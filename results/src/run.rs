@@ -1,7 +1,7 @@
 //! The recorded data of a run, from which excerpts, pages and exports are built.
 
 use crate::redaction::Redaction;
-use checker::AnyAnalysis;
+use checker::Analysis;
 use evidence::coverage::Coverage;
 use history::History;
 use std::path::Path;
@@ -13,7 +13,7 @@ pub struct Run<'a> {
     /// Coverage of the history.
     pub coverage: &'a Coverage,
     /// Analysis of the history, if it was checked.
-    pub analysis: Option<&'a AnyAnalysis>,
+    pub analysis: Option<&'a Analysis>,
     /// The run's directory, which has the node logs, if there is one.
     pub directory: Option<&'a Path>,
     /// The redaction to apply to text from nodes and clients.

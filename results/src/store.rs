@@ -43,6 +43,7 @@ use serde::Serialize;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use walkdir::{DirEntry, WalkDir};
 
 /// A directory that contains runs.
 #[derive(Clone, Debug)]
@@ -117,20 +118,13 @@ fn is_directory(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
 }
 
-/// All non-directory entries below a directory, recursively, without following links.
+/// All non-directory entries below a directory, without following links. Skips the entries that were deleted in the
+/// meantime, or cannot be accessed.
 fn walk(directory: &Path) -> Vec<(PathBuf, fs::Metadata)> {
-    let (mut files, mut directories) = (Vec::new(), vec![directory.to_owned()]);
-    while let Some(directory) = directories.pop() {
-        for path in entries(&directory) {
-            match fs::symlink_metadata(&path) {
-                Ok(metadata) if metadata.is_dir() => directories.push(path),
-                Ok(metadata) => files.push((path, metadata)),
-                // The file was deleted in the meantime, or cannot be accessed.
-                Err(_) => {}
-            }
-        }
-    }
-    files
+    let entries = WalkDir::new(directory).min_depth(1).into_iter().flatten();
+    let files = entries.filter(|entry| !entry.file_type().is_dir());
+    let with_metadata = |file: DirEntry| Some((file.path().to_owned(), file.metadata().ok()?));
+    files.filter_map(with_metadata).collect()
 }
 
 /// Size of a directory in bytes, not counting link targets.

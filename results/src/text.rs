@@ -8,12 +8,12 @@ pub use history::text::*;
 pub use transaction::transaction;
 pub use wrap::{columns, wrap, wrap_command};
 
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use history::History;
 
 /// Model of a history, from its header. `None` if it has no header, or an unknown model.
-pub fn model(history: &History) -> Option<AnyModel> {
-    AnyModel::from_name(&history.header.as_ref()?.model)
+pub fn model(history: &History) -> Option<Model> {
+    Model::from_name(&history.header.as_ref()?.model)
 }
 
 /// `12 of 120 runs (10 %)`
@@ -24,7 +24,7 @@ pub fn rate(found: usize, runs: usize) -> String {
 
 /// Noun for an object of the history: `decree`, `register`.
 pub fn noun(history: &History) -> &'static str {
-    model(history).map_or("object", AnyModel::noun)
+    model(history).map_or("object", Model::noun)
 }
 
 /// Whether the history has a single object, the whole database. Its key means nothing to the system.
@@ -34,7 +34,7 @@ pub fn is_whole_database(history: &History) -> bool {
 
 /// Meaning of a null result in the history: `undecided`, `empty`.
 pub fn nothing(history: &History) -> &'static str {
-    model(history).map_or("null", AnyModel::null_meaning)
+    model(history).map_or("null", Model::null_meaning)
 }
 
 /// Percent-encodes text for a URL.

@@ -38,7 +38,6 @@ mod calls;
 mod explanation;
 mod minimise;
 pub mod profile;
-mod renamed;
 pub mod search;
 #[cfg(test)]
 #[path = "../../src/tests/register.rs"]

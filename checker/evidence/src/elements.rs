@@ -5,14 +5,14 @@
 //! at-most-once queue may lose a message together with the response to its dequeue.
 
 use crate::{Failure, Rule, recorded, table};
-use checker::AnyAnalysis;
+use checker::Analysis;
 use history::History;
 use history::text::counted;
 
 pub(crate) const NAME: &str = table::ELEMENTS_ACCOUNTED_FOR;
 
 /// Checks that no element is missing. `None` for models without removal.
-pub(crate) fn accounted_for(history: &History, analysis: &AnyAnalysis) -> Option<Rule> {
+pub(crate) fn accounted_for(history: &History, analysis: &Analysis) -> Option<Rule> {
     let (message, _) = analysis.model.removal_nouns()?;
     let summary = analysis.census.as_ref()?;
     let missing = missing(analysis);
@@ -39,7 +39,7 @@ pub(crate) fn accounted_for(history: &History, analysis: &AnyAnalysis) -> Option
 /// Describes the missing elements, and the operations that may have taken some of them: `3 confirmed messages
 /// never came out; 2 dequeues of unknown outcome may have taken two of them`. `None` if no element is
 /// missing.
-pub fn missing(analysis: &AnyAnalysis) -> Option<String> {
+pub fn missing(analysis: &Analysis) -> Option<String> {
     let (message, dequeue) = analysis.model.removal_nouns()?;
     let summary = analysis.census.as_ref()?;
     let missing = summary.lost.count + summary.unaccounted.count;
@@ -75,9 +75,9 @@ mod tests {
     use checker::Model;
 
     /// Checks a sequential queue history, given as one `f value type` line per operation.
-    fn analysis(script: &str) -> (History, AnyAnalysis) {
+    fn analysis(script: &str) -> (History, Analysis) {
         let history = history(script);
-        let analysis = AnyAnalysis::from(checker::check(&history, Model::Queue).unwrap());
+        let analysis = checker::check(&history, Model::Queue).unwrap();
         (history, analysis)
     }
 
@@ -194,9 +194,11 @@ mod tests {
             let mut history = history(&script.join("\n"));
             history.promises.at_most_once = Some(true);
             for (model, is_fifo) in [(Model::Queue, true), (Model::TotalQueue, false)] {
-                let mut settings = checker::Settings::default();
-                settings.promises = history.promises.clone();
-                let analysis = AnyAnalysis::from(settings.check(&history, model).unwrap());
+                let settings = checker::Settings {
+                    promises: history.promises.clone(),
+                    ..checker::Settings::default()
+                };
+                let analysis = model.check(&history, &settings).unwrap();
                 let is_valid = analysis.verdict == checker::Verdict::Valid;
                 let expected = is_possible(&script, &[], 0, is_fifo);
                 assert_eq!(is_valid, expected, "{model:?}: {script:#?}");

@@ -8,7 +8,7 @@ const NAME: &str = table::FINAL_READS;
 
 /// Each node served a final read of an eventually consistent object.
 pub fn every_node_read(history: &History) -> Rule {
-    let reads = checker::eventual::final_reads(history);
+    let reads = checker::final_reads(history);
     let missing = missing_nodes(history, |node| has_read(history, &reads, *node));
     if !reads.is_empty() && missing.is_empty() {
         let nodes = if history.nodes.is_empty() {
@@ -19,7 +19,7 @@ pub fn every_node_read(history: &History) -> Rule {
         let value = format!("{}, through {nodes}", counted(reads.len(), "final read"));
         return Rule::of_system(Failure::Suspected, NAME, true, value);
     }
-    let succeeded = checker::eventual::final_reads(&history.without_faults());
+    let succeeded = checker::final_reads(&history.without_faults());
     let silent = missing_nodes(history, |node| has_read(history, &succeeded, *node));
     let is_read = |it: &Operation| it.outcome == Outcome::Ok && functions::is_read(history.function_name(it));
     let value = if succeeded.is_empty() {
@@ -50,13 +50,13 @@ fn has_read(history: &History, reads: &[u32], node: u16) -> bool {
 
 /// Each log was read to its end through every node.
 pub fn every_log_read(history: &History) -> Rule {
-    let unchecked = checker::anomalies::unchecked_messages(history);
+    let unchecked = checker::unchecked_messages(history);
     if unchecked > 0 {
         let messages = counted(unchecked, "acknowledged message");
         let value = format!("no poll returned {messages}, and the final polls or their results are missing");
         return Rule::of_system(Failure::Suspected, NAME, false, value);
     }
-    let read = checker::anomalies::read_out(history);
+    let read = checker::read_out(history);
     if history.nodes.is_empty() {
         return Rule::not_applicable(NAME, "the history does not name the nodes");
     }

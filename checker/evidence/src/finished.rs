@@ -7,7 +7,7 @@
 use crate::final_responses::FinalResponses;
 use crate::recorded::{self, last_phase};
 use crate::{Coverage, Failure, Rule, operations, table};
-use checker::AnyAnalysis;
+use checker::Analysis;
 use history::text::{counted, seconds};
 use history::{History, Note, Phase, StopReason, timeline};
 
@@ -51,7 +51,7 @@ impl RunFacts {
 /// written by this harness.
 pub(crate) fn run_finished(
     history: &History,
-    analysis: &AnyAnalysis,
+    analysis: &Analysis,
     run: Option<&RunFacts>,
     coverage: &Coverage,
     writer: Writer,
@@ -89,7 +89,7 @@ pub(crate) fn run_finished(
 }
 
 /// Checks the final operations of a run that performed them.
-fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponses) -> Rule {
+fn answered(history: &History, analysis: &Analysis, responses: &FinalResponses) -> Rule {
     if responses.operations == 0 {
         return Rule::new(NAME, true, "the run finished; it had nothing to read");
     }
@@ -123,7 +123,7 @@ fn answered(history: &History, analysis: &AnyAnalysis, responses: &FinalResponse
 }
 
 /// The rule for a run without final operations: `--fail-fast` stopped it, or there were none.
-fn without_final_ops(history: &History, analysis: &AnyAnalysis, coverage: &Coverage) -> Rule {
+fn without_final_ops(history: &History, analysis: &Analysis, coverage: &Coverage) -> Rule {
     if let Some(missing) = missed_by_interrupt(history) {
         return Rule::new(NAME, false, format!("the run was interrupted before {missing}"));
     }

@@ -67,7 +67,7 @@ pub use rule::{Failure, Rule, not_applicable};
 pub use strictness::Strictness;
 pub use table::{FINDINGS_CONFIRMED, STEPS_FIT, STEPS_REPEATED};
 
-use checker::{AnyAnalysis, Capability, Verdict};
+use checker::{Analysis, Capability, Verdict};
 use history::text::{count, visible};
 use history::{History, Phase};
 
@@ -77,7 +77,7 @@ use history::{History, Phase};
 /// written by this harness, and `writer` tells whether the run is still in progress.
 pub fn rules(
     history: &History,
-    analysis: &AnyAnalysis,
+    analysis: &Analysis,
     coverage: &Coverage,
     run: Option<&RunFacts>,
     writer: Writer,
@@ -168,7 +168,7 @@ pub fn rules(
     rules
 }
 
-fn checker_finished(analysis: &AnyAnalysis) -> Rule {
+fn checker_finished(analysis: &Analysis) -> Rule {
     let decided = analysis.keys.valid + analysis.keys.invalid;
     let is_finished = analysis.verdict != Verdict::Unknown;
     let value = match (analysis.consistency.is_compositional(), is_finished) {

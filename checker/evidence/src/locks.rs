@@ -4,7 +4,7 @@
 //! passes the rule.
 
 use crate::{Failure, Rule, recorded, table};
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use history::text::counted;
 use history::{History, Outcome};
 
@@ -21,7 +21,7 @@ struct Lock {
 
 /// Checks that every lock could be acquired at the end, unless a client may still hold it. `None` if every
 /// lock could be acquired, and for other models.
-pub(crate) fn are_free(history: &History, model: AnyModel) -> Option<Rule> {
+pub(crate) fn are_free(history: &History, model: Model) -> Option<Rule> {
     let from_ns = recorded::final_ops_ns(history).filter(|_| model.has(Capability::Lock))?;
     let mut locks = vec![Lock::default(); history.keys.len()];
     for operation in &history.operations {

@@ -1,7 +1,7 @@
 //! Rules about operations: whether they succeeded, overlapped, and have known outcomes.
 
 use crate::{Coverage, Rule, list, table};
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use history::functions::{self, Effect};
 use history::text::{listed, visible};
 use history::{History, Operation, Outcome};
@@ -66,7 +66,7 @@ pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {
 ///
 /// The rule does not apply to models that can be checked without overlap: eventually consistent objects,
 /// models that are checked for anomalies, and unique IDs.
-pub fn overlap(model: AnyModel, coverage: &Coverage) -> Rule {
+pub fn overlap(model: Model, coverage: &Coverage) -> Rule {
     const NAME: &str = table::OPERATIONS_OVERLAP;
     if model.has(Capability::Eventual) || model.has(Capability::Anomalies) || model.has(Capability::OrderFree)
     {

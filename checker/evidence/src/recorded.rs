@@ -1,6 +1,6 @@
 //! Facts that several rules read from a history: its phases, its workload, and the names of its objects.
 
-use checker::AnyModel;
+use checker::Model;
 use history::text::visible;
 use history::{Cause, History, Operation, Outcome, Phase, timeline};
 
@@ -41,7 +41,7 @@ pub fn counts_jobs(history: &History) -> bool {
 }
 
 /// `queue 2`, or `the queue` if there is only one.
-pub(crate) fn object(history: &History, model: AnyModel, key: u32) -> String {
+pub(crate) fn object(history: &History, model: Model, key: u32) -> String {
     let key = history.keys[key as usize];
     if key.is_null() {
         format!("the {}", model.noun())

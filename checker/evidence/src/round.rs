@@ -3,7 +3,7 @@
 //! `history.jsonl` has the round as the search found it, with true times and large keys. A report shows the shrunk round,
 //! so its headline and its counterexample come from this history, which has only the calls of that round's trace.
 
-use checker::{AnyAnalysis, Diagnoses, Settings, Violation, Watch};
+use checker::{Analysis, Diagnoses, Settings, Violation, Watch};
 use history::{Cause, Event, EventType, History, Note, Phase, Writer};
 use serde_json::Value;
 use steps::{Attempt, Call, KEYS_PER_ROUND, Outcome, Trace};
@@ -14,7 +14,7 @@ pub struct Round {
     /// Its times are the virtual times of the steps.
     pub history: History,
     /// It has a violation.
-    pub analysis: AnyAnalysis,
+    pub analysis: Analysis,
     /// The causes that these calls alone show.
     pub diagnoses: Diagnoses,
 }
@@ -35,7 +35,7 @@ impl Round {
         trace: &Trace,
         key: &Value,
         run: &History,
-        model: checker::AnyModel,
+        model: checker::Model,
         settings: &Settings,
     ) -> Option<Round> {
         // Only a model of the user tells clients apart, and older traces do not record them.
@@ -59,7 +59,7 @@ impl Round {
 }
 
 /// The index of a run's first violation in the round of a trace. Shrinking may have changed its key within that round.
-pub fn violation_of(trace: &Trace, history: &History, analysis: &AnyAnalysis) -> Option<usize> {
+pub fn violation_of(trace: &Trace, history: &History, analysis: &Analysis) -> Option<usize> {
     let keys = if trace.has_keys() { KEYS_PER_ROUND } else { 1 };
     let is_in_round = |violation: &Violation| {
         let key = history.keys[violation.key as usize].as_integer();
@@ -170,7 +170,7 @@ mod tests {
         });
         let (trace, model) = (
             serde_json::from_value(trace).unwrap(),
-            checker::AnyModel::from_name(model).unwrap(),
+            checker::Model::from_name(model).unwrap(),
         );
         Round::check(&trace, &json!("k0"), &run, model, &Settings::default())
     }

@@ -6,7 +6,7 @@
 //! Read next: [`table::EXCUSES`] for the reasons to set evidence aside.
 
 use crate::{Coverage, Failure, Rule, SetAside, crashes, notes, rounds, standstill, table, under_faults};
-use checker::{AnyModel, Diagnoses};
+use checker::{Diagnoses, Model};
 use history::History;
 use history::text::{count, visible};
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub const RECURRING: usize = 3;
 
 /// Everything that the check of a history sets aside, doubts first.
-pub fn all(history: &History, model: AnyModel, diagnoses: &Diagnoses, coverage: &Coverage) -> Vec<SetAside> {
+pub fn all(history: &History, model: Model, diagnoses: &Diagnoses, coverage: &Coverage) -> Vec<SetAside> {
     let mut entries = Vec::from_iter(notes::SET_ASIDE.all(history));
     entries.extend(delayed_read(history, diagnoses));
     entries.extend(coverage.progress.set_aside.iter().cloned());

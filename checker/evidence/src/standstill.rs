@@ -9,7 +9,7 @@
 mod deadline;
 
 use crate::{Failure, Rule, SetAside, operations, recorded, table};
-use checker::AnyModel;
+use checker::Model;
 use history::text::{count, counted, names, seconds};
 use history::{History, Operation, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
@@ -65,7 +65,7 @@ impl Standstill {
     }
 
     /// `queue 2 through n3`
-    fn place(&self, history: &History, model: AnyModel) -> String {
+    fn place(&self, history: &History, model: Model) -> String {
         let object = recorded::object(history, model, self.key as u32);
         let nodes = self
             .nodes
@@ -81,16 +81,16 @@ impl Standstill {
 }
 
 /// Checks that every object responds at the end. `None` if no object stalled for long.
-pub(crate) fn objects_answered(history: &History, model: AnyModel) -> Option<Rule> {
+pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> {
     examine(history, model).0
 }
 
 /// The objects without a final response that do not fail the rule.
-pub(crate) fn unread_objects(history: &History, model: AnyModel) -> Option<SetAside> {
+pub(crate) fn unread_objects(history: &History, model: Model) -> Option<SetAside> {
     examine(history, model).1
 }
 
-fn examine(history: &History, model: AnyModel) -> (Option<Rule>, Option<SetAside>) {
+fn examine(history: &History, model: Model) -> (Option<Rule>, Option<SetAside>) {
     let Some(end) = End::new(history) else {
         return (None, None);
     };
@@ -313,7 +313,7 @@ mod tests {
 
     #[test]
     fn an_object_that_fails_at_the_end_is_named_with_its_node() {
-        let rule = objects_answered(&history(99), Model::Queue.any()).unwrap();
+        let rule = objects_answered(&history(99), Model::Queue).unwrap();
         assert!(!rule.ok);
         assert_eq!(
             rule.value,
@@ -332,19 +332,19 @@ mod tests {
         history
             .notes
             .extend(phases.map(|(time_ns, phase)| (time_ns, history::Note::Phase(phase))));
-        assert!(objects_answered(&history, Model::Queue.any()).is_none());
+        assert!(objects_answered(&history, Model::Queue).is_none());
         history.operations[19].node = history.operations[0].node;
-        assert!(objects_answered(&history, Model::Queue.any()).is_none());
+        assert!(objects_answered(&history, Model::Queue).is_none());
         history.operations[17].node = history.operations[0].node;
-        assert!(!objects_answered(&history, Model::Queue.any()).unwrap().ok);
+        assert!(!objects_answered(&history, Model::Queue).unwrap().ok);
         // The primary is slow for the other queue too, so two timeouts are no surprise.
         history.operations[12].outcome = Outcome::Info;
-        assert!(objects_answered(&history, Model::Queue.any()).is_none());
+        assert!(objects_answered(&history, Model::Queue).is_none());
     }
 
     #[test]
     fn the_longest_standstill_is_reported_even_if_it_ended() {
-        let rule = objects_answered(&history(8), Model::Queue.any()).unwrap();
+        let rule = objects_answered(&history(8), Model::Queue).unwrap();
         assert!(rule.ok);
         assert!(
             rule.value
@@ -352,6 +352,6 @@ mod tests {
             "{}",
             rule.value
         );
-        assert!(objects_answered(&history(0), Model::Queue.any()).is_none());
+        assert!(objects_answered(&history(0), Model::Queue).is_none());
     }
 }

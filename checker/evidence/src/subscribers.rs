@@ -1,7 +1,7 @@
 //! The rule that subscribers received events. Without events, no guarantee about events can be violated.
 
 use crate::{Rule, table};
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use history::History;
 use history::text::{count, counted};
 
@@ -10,7 +10,7 @@ const NAME: &str = table::EVENTS_RECEIVED;
 const EVENTS_MIN: usize = 10;
 
 /// Counts the events of subscriptions; `None` for other models.
-pub(crate) fn events_received(history: &History, model: AnyModel) -> Option<Rule> {
+pub(crate) fn events_received(history: &History, model: Model) -> Option<Rule> {
     if !model.has(Capability::Subscriptions) {
         return None;
     }
@@ -44,12 +44,12 @@ mod tests {
             }));
             history::read_bytes(lines.join("\n").as_bytes()).unwrap()
         };
-        let rule = |events| events_received(&history(events), Model::Watch.any()).unwrap();
+        let rule = |events| events_received(&history(events), Model::Watch).unwrap();
         assert_eq!(
             (rule(0).ok, rule(0).value.as_str()),
             (false, "no event reached 1 subscription")
         );
         assert!(rule(EVENTS_MIN).ok && !rule(EVENTS_MIN - 1).ok);
-        assert_eq!(events_received(&history(0), Model::CasRegister.any()), None);
+        assert_eq!(events_received(&history(0), Model::CasRegister), None);
     }
 }

@@ -156,7 +156,7 @@ impl Run {
 
     fn failed_rules(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> Vec<Rule> {
         let history = self.history(outcome);
-        let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::CasRegister).unwrap());
+        let analysis = checker::check(&history, Model::CasRegister).unwrap();
         assert!(analysis.violations.is_empty(), "{:?}", analysis.violations);
         let coverage = Coverage::new(&history);
         let rules = crate::rules(&history, &analysis, &coverage, None, Writer::Gone);
@@ -251,7 +251,7 @@ fn a_run_that_was_stopped_early_needs_a_reason() {
         history
             .notes
             .push((19_000_000_000, Note::Stop(StopReason::Stall)));
-        let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::CasRegister).unwrap());
+        let analysis = checker::check(&history, Model::CasRegister).unwrap();
         let rules = crate::rules(&history, &analysis, &Coverage::new(&history), None, Writer::Gone);
         let rule = rules
             .into_iter()
@@ -338,7 +338,7 @@ fn refusals_by_followers_are_not_a_standstill() {
             (_, 1) => "ok",
             _ => "fail",
         });
-        crate::standstill::objects_answered(&history, Model::CasRegister.any()).map(|rule| rule.value)
+        crate::standstill::objects_answered(&history, Model::CasRegister).map(|rule| rule.value)
     };
     assert!(remark(Run::new(2)).is_some());
     assert_eq!(remark(Run::new(2).served_by_primary()), None);

@@ -11,7 +11,6 @@ pub(crate) const FIELD: &str = "error_cause";
 /// The cause of a `fail` or `info`; see [`History::cause`](crate::History::cause).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Cause {
     /// No rule of the descriptor matches the response.
     Unmatched,

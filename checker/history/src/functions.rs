@@ -15,7 +15,6 @@ pub(crate) const PROPOSE: &str = "propose";
 
 /// How a function affects its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Effect {
     /// Returns the whole state.
     Read,
@@ -35,7 +34,6 @@ pub enum Effect {
 
 /// Whether an invocation has an argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Argument {
     /// The function takes no argument.
     None,
@@ -47,7 +45,6 @@ pub enum Argument {
 
 /// The value of an `ok`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Returns {
     /// The `ok` only acknowledges the operation, in every model.
     Nothing,
@@ -61,7 +58,6 @@ pub enum Returns {
 
 /// A row of the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Function {
     /// The usual name.
     pub name: &'static str,

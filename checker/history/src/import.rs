@@ -22,19 +22,8 @@ use crate::{History, Independent, Outcome, ReadError, SourceLines, order, time};
 use source::{Found, Source};
 use std::path::Path;
 
-/// Old name of [`sorted_by_time`].
-///
-/// # Errors
-/// The same as for the new name.
-#[doc(hidden)]
-#[deprecated(note = "renamed to sorted_by_time")]
-pub fn in_order_of_time(history: &History) -> Result<History, ReadError> {
-    sorted_by_time(history)
-}
-
 /// An imported history.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Imported {
     /// The history.
     pub history: History,

@@ -4,17 +4,17 @@
 //!
 //! - [`read_file`] reads a file, [`Import`] reads a file whose names or event order need adjusting, and
 //!   [`follow_file`] streams a file that is larger than memory.
-//! - [`operation`] defines the input of a checker: a [`History`] with one row per operation.
+//! - `operation` defines the input of a checker: a [`History`] with one row per operation.
 //! - [`functions`] is the table of function names, and [`transaction`] parses the steps of a `txn`.
 //! - [`subscription`] describes clients that subscribe to changes.
-//! - [`event`], [`note`] and [`fault`] describe the lines of a file; [`Writer`] appends them, and
-//!   [`mod@schema`] has their JSON Schema. [`promises`] has a system's guarantees for its queues and locks.
+//! - `event`, `note` and [`fault`] describe the lines of a file; [`Writer`] appends them, and
+//!   [`mod@schema`] has their JSON Schema. `promises` has a system's guarantees for its queues and locks.
 //! - [`timeline`] derives the time spans of faults and phases, and [`holds`] the time spans of locks.
 
 mod builder;
 mod cause;
 mod error;
-pub mod event;
+mod event;
 mod events;
 pub mod exit;
 pub mod fault;
@@ -24,14 +24,13 @@ pub mod holds;
 pub mod import;
 mod json_text;
 mod meaning;
-pub mod note;
-pub mod operation;
+mod note;
+mod operation;
 mod order;
 mod origin;
 mod outcome;
-pub mod promises;
-pub mod read;
-mod renamed;
+mod promises;
+mod read;
 pub mod replicas;
 pub mod schema;
 pub mod setup;
@@ -43,7 +42,7 @@ mod time;
 pub mod timeline;
 pub mod transaction;
 pub mod value;
-pub mod write;
+mod write;
 
 pub use cause::Cause;
 pub use error::ReadError;
@@ -67,7 +66,3 @@ pub use subscription::{Subscription, WatchEvent, WatchEventKind};
 pub use syntax::{Format, Syntax};
 pub use value::{Value, Values};
 pub use write::Writer;
-
-#[doc(hidden)]
-#[expect(deprecated, reason = "the old name stays available")]
-pub use operation::Backwards;

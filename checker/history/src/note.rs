@@ -156,7 +156,6 @@ pub enum Note {
 /// [`History::extension_notes`](crate::History::extension_notes) returns it. Readers of earlier versions skip
 /// the line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ExtensionNote {
     /// Nanoseconds on the run's clock.
     pub time_ns: u64,
@@ -183,7 +182,6 @@ impl ExtensionNote {
 /// The [`FaultNote`]s of such a fault have the built-in fault with the same effect on the availability of nodes
 /// and links. A reader that ignores the name therefore still knows when the system had a quorum.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct FaultName {
     /// Number of the fault in the schedule.
     pub id: u32,
@@ -200,7 +198,6 @@ impl FaultName {
 
 /// An action of the nemesis in the history of another tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct NemesisAction {
     /// The function, followed by the value as JSON unless it is null. The text may have any characters.
     pub text: String,

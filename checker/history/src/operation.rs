@@ -9,11 +9,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 pub use crate::outcome::{NEVER, Outcome};
 
-/// Old name of [`OutOfOrderEvent`].
-#[doc(hidden)]
-#[deprecated(note = "renamed to OutOfOrderEvent")]
-pub type Backwards = OutOfOrderEvent;
-
 /// One operation. Its number is its index in [`History::operations`].
 ///
 /// Real time is the order of *events* in the file, not of their timestamps: `a` precedes `b`

@@ -26,9 +26,6 @@ mod table;
 mod whole_file;
 
 pub use crate::error::ReadError;
-pub use crate::events::jepsen::Independent;
-pub use crate::fields::mapping::Mapping;
-pub use crate::source_lines::SourceLines;
 pub use crate::syntax::Format;
 pub use decode::{Decoded, decode_file};
 pub use follow::{Follow, follow_file};

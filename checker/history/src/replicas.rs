@@ -10,7 +10,6 @@ use crate::{History, Operation};
 
 /// A copy of the data, which may lag behind the other copies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Replica {
     /// An index of [`History::nodes`].
     Node(u16),

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 
 /// The roles, rounds and consistency model of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 pub struct Setup {
     /// The roles of the nodes. Empty if all nodes are alike.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -58,7 +57,6 @@ pub struct Setup {
 
 /// A group of nodes that run the same program.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
 #[schemars(rename = "NodeRole")]
 pub struct Role {
     /// Name of the role.

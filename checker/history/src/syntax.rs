@@ -12,7 +12,6 @@ pub mod python;
 
 /// The syntax of a history file. Unlike [`Format`], this type gets a variant for every new format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Syntax {
     /// JSON objects, each an event or a whole operation, one per line or in an array.
     Json,

@@ -2,13 +2,6 @@
 
 use crate::{Fault, FaultStep, History, Note, Operation, Outcome, Phase};
 
-/// Old name of [`explain_exit`].
-#[doc(hidden)]
-#[deprecated(note = "renamed to explain_exit")]
-pub fn excuse<'a>(faults: &'a [FaultSpan], node: &str, at_ns: u64) -> Option<&'a FaultSpan> {
-    explain_exit(faults, node, at_ns)
-}
-
 /// One fault, from its request until it is healed. Times are in nanoseconds on the run's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FaultSpan {

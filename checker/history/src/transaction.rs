@@ -21,7 +21,6 @@ use std::borrow::Cow;
 
 /// The kind of a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Action {
     /// `r` or `read`: returns the value of a register, or a whole list.
     Read,
@@ -68,7 +67,6 @@ pub fn is_read(step: &serde_json::Value) -> bool {
 
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Step<'a> {
     /// The kind of the step.
     pub action: Action,
@@ -95,7 +93,6 @@ impl Step<'_> {
 
 /// Why a value is not a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum StepError {
     /// The value is not a list of lists with three elements.
     #[error("a transaction is a list of steps [action, key, value]")]

@@ -58,7 +58,6 @@ mod transactions;
 mod visibility;
 
 pub use anomaly::{Anomaly, Edge, EdgeKind, Part, Sentence};
-pub use cycles::find_cycle;
 pub use level::{Level, strongest, weakest};
 pub use losses::Loss;
 pub use report::{Report, Verdict, check, check_level, check_until};

@@ -4,20 +4,20 @@
 //! ambiguous.
 
 use crate::model::Inference;
-use crate::{AnyModel, MalformedResponse, Settings};
+use crate::{MalformedResponse, Model, Settings};
 use history::{History, Outcome};
 
 /// At most one in this many responses to a function may be malformed in a file from another tool.
 const MALFORMED_ONE_IN: usize = 10;
 
-impl AnyModel {
+impl Model {
     /// Returns the models that fit a history: none if no model has its operations, and several if the
     /// operations are ambiguous. If no model fits all responses, [a few](MalformedResponse::are_few) may be
     /// malformed.
     ///
     /// Eventually consistent objects must be chosen explicitly, unless no other model has their functions.
-    pub fn fitting(history: &History) -> Vec<AnyModel> {
-        let fits_otherwise = |model: &AnyModel| {
+    pub fn fitting(history: &History) -> Vec<Model> {
+        let fits_otherwise = |model: &Model| {
             let malformed = model
                 .malformed_responses(history, &Settings::default())
                 .unwrap_or_default();
@@ -32,27 +32,27 @@ impl AnyModel {
         };
         let mut models = fitting_exactly(history);
         if models.is_empty() {
-            models.extend(AnyModel::all().filter(fits_otherwise));
+            models.extend(Model::ALL.into_iter().filter(fits_otherwise));
         }
         models
     }
 
     /// The model to use instead of this inferred model, given the options that the user has set.
-    pub fn for_options(self, has_initial_value: bool, has_isolation_level: bool) -> AnyModel {
+    pub fn for_options(self, has_initial_value: bool, has_isolation_level: bool) -> Model {
         let other = if has_isolation_level {
-            self.0.for_isolation_level
+            self.definition().for_isolation_level
         } else {
-            self.0.for_initial_value.filter(|_| has_initial_value)
+            self.definition().for_initial_value.filter(|_| has_initial_value)
         };
         other.unwrap_or(self)
     }
 }
 
 /// The models that fit all operations and responses.
-pub(crate) fn fitting_exactly(history: &History) -> Vec<AnyModel> {
+fn fitting_exactly(history: &History) -> Vec<Model> {
     let mut decisive = Vec::new();
-    for model in AnyModel::all() {
-        if let Inference::Decisive { rank, choose } = model.0.inference {
+    for model in Model::ALL {
+        if let Inference::Decisive { rank, choose } = model.definition().inference {
             decisive.push((rank, choose));
         }
     }
@@ -60,14 +60,17 @@ pub(crate) fn fitting_exactly(history: &History) -> Vec<AnyModel> {
     if let Some(model) = decisive.iter().find_map(|(_, choose)| choose(history)) {
         return vec![model];
     }
-    let fits = |model: &AnyModel| match model.0.inference {
+    let fits = |model: &Model| match model.definition().inference {
         Inference::ByOperations => model.accepts(history),
         Inference::ByFunction(functions) => functions.iter().any(|f| history.function(f).is_some()),
         Inference::ByTest(test) => test(history),
         Inference::Decisive { .. } | Inference::Never => false,
     };
-    let mut models: Vec<AnyModel> = AnyModel::all().filter(fits).collect();
-    let displaced: Vec<AnyModel> = models.iter().filter_map(|model| model.0.displaces).collect();
+    let mut models: Vec<Model> = Model::ALL.into_iter().filter(fits).collect();
+    let displaced: Vec<Model> = models
+        .iter()
+        .filter_map(|model| model.definition().displaces)
+        .collect();
     models.retain(|model| !displaced.contains(model));
     models
 }
@@ -90,7 +93,7 @@ impl MalformedResponse {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Model, fitting};
+    use crate::Model;
     use std::collections::BTreeSet;
 
     fn history_of(calls: &[(&str, &str)]) -> History {
@@ -142,7 +145,7 @@ mod tests {
             (&[("echo", "\"a\"")], Model::Echo),
             (&[("broadcast", "3"), ("read", "null")], Model::EventualSet),
         ] {
-            assert_eq!(fitting(&history_of(calls)), [model], "{calls:?}");
+            assert_eq!(Model::fitting(&history_of(calls)), [model], "{calls:?}");
         }
     }
 
@@ -150,7 +153,7 @@ mod tests {
     fn a_model_without_a_recognition_rule_is_not_inferred() {
         let history = history_of(&[("add", "1"), ("read", "null")]);
         assert!(crate::check(&history, Model::EventualCounter).is_ok());
-        assert!(!fitting(&history).contains(&Model::EventualCounter));
+        assert!(!Model::fitting(&history).contains(&Model::EventualCounter));
     }
 
     #[test]
@@ -158,14 +161,14 @@ mod tests {
         let lines = "{:process 0 :type :invoke :f :enqueue :value \"a\"}\n{:process 1 :type :invoke :f :drain}\n\
                      {:process 1 :type :ok :f :drain :value [\"a\"]}";
         let history = history::read_bytes(lines.as_bytes()).unwrap();
-        assert_eq!(fitting(&history), [Model::Queue, Model::TotalQueue]);
+        assert_eq!(Model::fitting(&history), [Model::Queue, Model::TotalQueue]);
     }
 
     #[test]
     fn functions_that_identify_a_model_identify_no_other() {
         let mut known = BTreeSet::new();
-        for model in AnyModel::all() {
-            if let Inference::ByFunction(functions) = model.0.inference {
+        for model in Model::ALL {
+            if let Inference::ByFunction(functions) = model.definition().inference {
                 functions.iter().for_each(|f| assert!(known.insert(*f), "{f}"));
             }
         }

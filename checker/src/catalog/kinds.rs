@@ -4,13 +4,14 @@
 //! that looks like a stale read, a value that reappears, diverged nodes, or a lost write. A run and its
 //! replay are therefore compared by probable bug rather than by exact kind.
 
-use crate::{AnyModel, Diagnoses, Diagnosis, Family, Kind, Severity, Violation};
+use crate::{Diagnoses, Diagnosis, Family, Kind, Model, Severity, Violation};
 
 impl Kind {
     /// The kind with a code, such as `register.lost-write`. `None` if no built-in model reports the code.
     pub fn of(code: &str) -> Option<&'static Kind> {
-        AnyModel::all()
-            .flat_map(AnyModel::kinds)
+        Model::ALL
+            .into_iter()
+            .flat_map(Model::kinds)
             .find(|kind| kind.code == code)
     }
 }
@@ -114,14 +115,14 @@ mod tests {
 
     #[test]
     fn every_kind_has_a_title_in_words() {
-        for kind in AnyModel::all().flat_map(AnyModel::kinds) {
+        for kind in Model::ALL.into_iter().flat_map(Model::kinds) {
             assert!(kind.title.is_some_and(|it| it.contains(' ')), "{kind:?}");
         }
     }
 
     #[test]
     fn every_code_has_one_kind_with_a_severity() {
-        for kind in AnyModel::all().flat_map(AnyModel::kinds) {
+        for kind in Model::ALL.into_iter().flat_map(Model::kinds) {
             assert_eq!(Kind::of(kind.code), Some(kind));
             let is_general = crate::verdict::kind::kinds::ALL.contains(kind);
             assert_eq!(

@@ -8,8 +8,7 @@ use crate::proof::{format, parts};
 use crate::verdict::elements::ElementSummary;
 use crate::verdict::sentence;
 use crate::{
-    Analysis, AnyAnalysis, Budget, CheckError, Diagnoses, KeyCounts, Kind, MalformedResponse, Stream,
-    Violation, Watch,
+    Analysis, Budget, CheckError, Diagnoses, KeyCounts, Kind, MalformedResponse, Stream, Violation, Watch,
 };
 use history::text::count;
 use history::{History, Operation, Value};
@@ -67,7 +66,7 @@ pub(crate) struct Anomalies {
 }
 
 impl Checker for Anomalies {
-    fn check(&self, task: Task<'_>, _: &Watch, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+    fn check(&self, task: Task<'_>, _: &Watch, diagnoses: &mut Diagnoses) -> Result<Analysis, CheckError> {
         let budget = Budget::new(&task.settings.limits);
         let check = |task: Task<'_>| (self.find)(task).map(|found| analysis(task, found));
         let mut analysis = check(task)?;
@@ -83,7 +82,7 @@ impl Checker for Anomalies {
     }
 }
 
-fn analysis(task: Task<'_>, mut found: Found) -> AnyAnalysis {
+fn analysis(task: Task<'_>, mut found: Found) -> Analysis {
     let (history, anomalies, mut count_by_kind) = (task.history, found.anomalies, found.unlisted);
     for anomaly in &anomalies {
         *count_by_kind.entry(anomaly.kind.code).or_default() += 1;

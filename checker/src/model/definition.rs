@@ -2,7 +2,7 @@
 
 use super::Checker;
 use super::results::{CheckedResults, Update};
-use crate::{AnyModel, CheckError, Family, Kind, Promises};
+use crate::{CheckError, Family, Kind, Model, Promises};
 use history::History;
 use std::borrow::Cow;
 use std::sync::OnceLock;
@@ -13,13 +13,13 @@ pub(crate) struct Definition {
     pub names: &'static [&'static str],
     /// One-line description, which names the operations.
     pub about: &'static str,
-    /// See [`AnyModel::noun`].
+    /// See [`Model::noun`].
     pub noun: &'static str,
-    /// See [`AnyModel::null_meaning`].
+    /// See [`Model::null_meaning`].
     pub null_meaning: &'static str,
-    /// See [`AnyModel::property`].
+    /// See [`Model::property`].
     pub property: &'static str,
-    /// See [`AnyModel::removal_nouns`].
+    /// See [`Model::removal_nouns`].
     pub removal_nouns: Option<(&'static str, &'static str)>,
     pub capabilities: &'static [Capability],
     /// The functions that a history may call; `None` for any.
@@ -38,14 +38,14 @@ pub(crate) struct Definition {
     pub checks_guarantees: bool,
     pub inference: Inference,
     /// A model that is not inferred if this model is.
-    pub displaces: Option<AnyModel>,
+    pub displaces: Option<Model>,
     /// The model to infer instead if the user gives an initial value, or an isolation level.
-    pub for_initial_value: Option<AnyModel>,
-    pub for_isolation_level: Option<AnyModel>,
+    pub for_initial_value: Option<Model>,
+    pub for_isolation_level: Option<Model>,
     /// Another model that has to check this history.
-    pub for_history: fn(&History) -> Option<AnyModel>,
+    pub for_history: fn(&History) -> Option<Model>,
     /// Fills in the default promises, and returns another model if that model has to check them.
-    pub for_promises: fn(&mut Promises) -> Option<AnyModel>,
+    pub for_promises: fn(&mut Promises) -> Option<Model>,
     /// The history in the form that the exported counterexamples of a sequential object need.
     pub for_export: fn(&History) -> Cow<'_, History>,
     /// The numbers of the reads that have to show all updates, if only such reads count.
@@ -101,19 +101,18 @@ pub(crate) enum Inference {
     /// The model that `choose` returns is the only candidate. The rule with the lowest rank is tried first.
     Decisive {
         rank: u8,
-        choose: fn(&History) -> Option<AnyModel>,
+        choose: fn(&History) -> Option<Model>,
     },
 }
 
-/// A property of a model that options, rules of evidence and reports depend on; see [`AnyModel::has`].
+/// A property of a model that options, rules of evidence and reports depend on; see [`Model::has`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Capability {
     /// The model is defined by the anomalies that it forbids, rather than by a legal order.
     Anomalies,
     /// Only the final reads have to be correct; see [`crate::eventual`].
     Eventual,
-    /// Only polls at the end show lost messages; see [`crate::anomalies::read_out`].
+    /// Only polls at the end show lost messages; see [`crate::read_out`].
     FinalPolls,
     /// The weaker [`Consistency`](crate::Consistency) models apply, because clients read the state.
     WeakerConsistency,
@@ -141,7 +140,7 @@ pub enum Capability {
     DecidedOnce,
     /// Results are the plain values of updates, so they show which updates took effect.
     PlainValues,
-    /// [`crate::eventual::stable_latencies`] measures how fast elements spread.
+    /// [`crate::stable_latencies`] measures how fast elements spread.
     StableLatency,
     /// The objects are the entries of one key-value store, so reports count them as keys.
     StoreEntries,

@@ -2,7 +2,7 @@
 //!
 //! Read next: [`history::replicas::Outages`] for what a fault can explain.
 
-use crate::{AnyModel, Capability, Diagnoses, Family, Settings, Violation};
+use crate::{Capability, Diagnoses, Family, Model, Settings, Violation};
 use history::replicas::Outages;
 use history::timeline::CATCH_UP_NS;
 use history::{History, Outcome};
@@ -14,7 +14,7 @@ const LAST_READS_NS: u64 = 5 * CATCH_UP_NS;
 
 /// Sets [`Diagnoses::excused`] and [`Diagnoses::may_be_lost`]. The first check has `taken` a part of the time limit.
 pub(super) fn diagnose(
-    model: AnyModel,
+    model: Model,
     history: &History,
     settings: &Settings,
     taken: Duration,
@@ -43,7 +43,7 @@ pub(super) fn diagnose(
         })
     };
     // The final reads that still count have all updates.
-    let complete_reads = (model.0.final_reads)(history);
+    let complete_reads = (model.definition().final_reads)(history);
     let complete_keys = FxHashSet::from_iter(
         complete_reads
             .iter()

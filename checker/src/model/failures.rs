@@ -12,7 +12,7 @@ mod revise;
 
 use super::Task;
 use crate::search::groups::Groups;
-use crate::{AnyAnalysis, Budget, Diagnoses, Settings, ShrinkBudget};
+use crate::{Analysis, Budget, Diagnoses, Settings, ShrinkBudget};
 use candidates::Candidates;
 use history::{History, NEVER, Operation};
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ pub(crate) const STEPS_PER_READ_OPERATION: usize = 8;
 pub(crate) fn diagnose(
     task: Task<'_>,
     budget: &Budget,
-    analysis: &mut AnyAnalysis,
+    analysis: &mut Analysis,
     diagnoses: &mut Diagnoses,
     trial: &mut Trial<'_>,
 ) -> bool {
@@ -82,9 +82,9 @@ pub(crate) fn diagnose(
 pub(crate) fn diagnose_whole(
     task: Task<'_>,
     budget: &Budget,
-    analysis: &mut AnyAnalysis,
+    analysis: &mut Analysis,
     diagnoses: &mut Diagnoses,
-    check: &dyn Fn(Task<'_>, &Budget) -> Option<AnyAnalysis>,
+    check: &dyn Fn(Task<'_>, &Budget) -> Option<Analysis>,
 ) -> bool {
     let is_compositional = analysis.consistency.is_compositional();
     let mut copy: Option<History> = None;
@@ -114,7 +114,7 @@ pub(crate) fn diagnose_whole(
         budget.add_steps(STEPS_PER_READ_OPERATION * history.operations.len());
         result
     };
-    let verdict = |analysis: &AnyAnalysis, key: u32| {
+    let verdict = |analysis: &Analysis, key: u32| {
         let is_invalid = analysis
             .invalid_keys
             .iter()

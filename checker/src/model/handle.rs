@@ -1,74 +1,58 @@
-//! The public handle of a model, and the steps that all checks share.
+//! The properties of a model, and the steps that all checks share.
 
 use super::loss::Ending;
-use super::{Checker, Definition, Orders, Task, excused, results};
+use super::{Checker, Orders, Task, excused, results};
 use crate::search::groups::Groups;
 use crate::verdict::{kind, severity};
 use crate::{
-    Analysis, AnyCheckError, Capability, CheckError, Consistency, Diagnoses, Family, Finding, Kind, Scope,
-    Settings, Verdict, Violation, Watch,
+    Analysis, Capability, CheckError, Consistency, Diagnoses, Family, Finding, Kind, Model, Scope, Settings,
+    Verdict, Violation, Watch,
 };
 use history::{Event, History};
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::time::Instant;
 
-/// Any model: a variant of [`Model`](crate::Model), a newer built-in model, or a [custom](AnyModel::custom) one.
-///
-/// ```
-/// use checker::{AnyModel, Scope, Settings, Verdict};
-///
-/// let history = history::read_bytes(br#"{"process":0,"type":"invoke","f":"push","value":1}"#)?;
-/// let stack = AnyModel::from_name("stack").expect("the model is built in");
-/// assert_eq!(stack.check(&history, &Settings::default())?.verdict, Verdict::Valid);
-/// # Ok::<(), Box<dyn std::error::Error>>(())
-/// ```
-#[derive(Clone, Copy)]
-pub struct AnyModel(pub(crate) &'static Definition);
-
-/// The result of a check against an [`AnyModel`].
-pub type AnyAnalysis = Analysis<AnyModel>;
-
-impl AnyModel {
+impl Model {
     /// Name on the command line and in files.
     pub fn name(self) -> &'static str {
-        self.0.names[0]
+        self.definition().names[0]
     }
 
     /// The name, followed by its aliases.
     pub fn names(self) -> &'static [&'static str] {
-        self.0.names
+        self.definition().names
     }
 
     /// One-line description.
     pub fn about(self) -> &'static str {
-        self.0.about
+        self.definition().about
     }
 
     /// Noun for one object in a sentence: "1 decree", "3 decrees".
     pub fn noun(self) -> &'static str {
-        self.0.noun
+        self.definition().noun
     }
 
     /// Meaning of the response null: "empty" for a queue.
     pub fn null_meaning(self) -> &'static str {
-        self.0.null_meaning
+        self.definition().null_meaning
     }
 
     /// Property of a valid object, such as "linearizable". Results use it as the name of the check.
     pub fn property(self) -> &'static str {
-        self.0.property
+        self.definition().property
     }
 
     /// Nouns for an element, and for the operation that removes one. `None` unless every element has to come
     /// out.
     pub fn removal_nouns(self) -> Option<(&'static str, &'static str)> {
-        self.0.removal_nouns
+        self.definition().removal_nouns
     }
 
     /// Whether the model has a capability.
     pub fn has(self, capability: Capability) -> bool {
-        self.0.capabilities.contains(&capability)
+        self.definition().capabilities.contains(&capability)
     }
 
     /// Whether the verdict depends on reads at the end, so that the system needs time to converge before
@@ -86,13 +70,18 @@ impl AnyModel {
     }
 
     /// The model to use for a history: `list-append` becomes `append` if the history has no transactions.
-    pub fn for_history(self, history: &History) -> AnyModel {
-        (self.0.for_history)(history).unwrap_or(self)
+    pub fn for_history(self, history: &History) -> Model {
+        (self.definition().for_history)(history).unwrap_or(self)
     }
 
     /// The kinds of violation that the model can report.
     pub fn kinds(self) -> impl Iterator<Item = &'static Kind> {
-        self.0.kinds.iter().copied().flatten().chain(kind::kinds::ALL)
+        self.definition()
+            .kinds
+            .iter()
+            .copied()
+            .flatten()
+            .chain(kind::kinds::ALL)
     }
 
     /// The kind of one of the model's violations.
@@ -112,7 +101,7 @@ impl AnyModel {
     /// The family of the violations that a finding of this model counts.
     pub fn family(self, finding: &Finding) -> Option<&'static Family> {
         let mut families = self.kinds().map(|kind| kind.family).chain([
-            self.0.loss,
+            self.definition().loss,
             &Family::DIVERGED,
             &Family::STALE_READ,
             &Family::MISSED_UPDATE,
@@ -135,28 +124,28 @@ impl AnyModel {
     /// Checks a history. Keys are independent objects, and are checked in parallel.
     ///
     /// # Errors
-    /// See [`AnyCheckError`].
-    pub fn check(self, history: &History, settings: &Settings) -> Result<AnyAnalysis, AnyCheckError> {
+    /// See [`CheckError`].
+    pub fn check(self, history: &History, settings: &Settings) -> Result<Analysis, CheckError> {
         self.check_watched(history, settings, &Watch::default())
     }
 
-    /// Like [`AnyModel::check`], and reports the progress to `watch`.
+    /// Like [`Model::check`], and reports the progress to `watch`.
     pub fn check_watched(
         self,
         history: &History,
         settings: &Settings,
         watch: &Watch,
-    ) -> Result<AnyAnalysis, AnyCheckError> {
+    ) -> Result<Analysis, CheckError> {
         Ok(self.analyse(history, settings, watch)?.0)
     }
 
-    /// Like [`AnyModel::check_watched`], and also returns the causes of the violations with their evidence.
+    /// Like [`Model::check_watched`], and also returns the causes of the violations with their evidence.
     pub fn diagnose(
         self,
         history: &History,
         settings: &Settings,
         watch: &Watch,
-    ) -> Result<(AnyAnalysis, Diagnoses), AnyCheckError> {
+    ) -> Result<(Analysis, Diagnoses), CheckError> {
         let (analysis, mut diagnoses) = self.analyse(history, settings, watch)?;
         if analysis.verdict == Verdict::Valid {
             excused::diagnose(self, history, settings, analysis.stats.took, &mut diagnoses);
@@ -169,7 +158,7 @@ impl AnyModel {
         history: &History,
         settings: &Settings,
         watch: &Watch,
-    ) -> Result<(AnyAnalysis, Diagnoses), AnyCheckError> {
+    ) -> Result<(Analysis, Diagnoses), CheckError> {
         let (began, mut diagnoses) = (Instant::now(), Diagnoses::default());
         let mut analysis = self.run(history, settings, |checker, task| {
             results::validate(task)?;
@@ -193,15 +182,15 @@ impl AnyModel {
         history: &History,
         settings: &Settings,
         key: u32,
-    ) -> Result<Option<Vec<u32>>, AnyCheckError> {
+    ) -> Result<Option<Vec<u32>>, CheckError> {
         let mut orders = self.run(history, settings, |checker, task| {
             checker.legal_orders(task, key..key + 1)
         })?;
         Ok(orders.pop().map(|(_, order)| order))
     }
 
-    /// Returns the [witness](AnyModel::witness) of every key that has one, in the order of the keys.
-    pub fn witnesses(self, history: &History, settings: &Settings) -> Result<Orders, AnyCheckError> {
+    /// Returns the [witness](Model::witness) of every key that has one, in the order of the keys.
+    pub fn witnesses(self, history: &History, settings: &Settings) -> Result<Orders, CheckError> {
         let keys = 0..history.keys.len() as u32;
         self.run(history, settings, |checker, task| {
             checker.legal_orders(task, keys)
@@ -218,7 +207,7 @@ impl AnyModel {
         history: &History,
         settings: &Settings,
         violation: &Violation,
-    ) -> Result<Vec<Event>, AnyCheckError> {
+    ) -> Result<Vec<Event>, CheckError> {
         self.run(history, settings, |checker, task| {
             checker.counterexample(task, violation)
         })
@@ -230,26 +219,26 @@ impl AnyModel {
         history: &History,
         settings: &Settings,
         job: impl FnOnce(&dyn Checker, Task<'_>) -> Result<T, CheckError>,
-    ) -> Result<T, AnyCheckError> {
+    ) -> Result<T, CheckError> {
         let (model, mut settings) = (self.for_history(history), settings.clone());
-        let model = (model.0.for_promises)(&mut settings.promises).unwrap_or(model);
-        if let Some(known) = model.0.functions
+        let model = (model.definition().for_promises)(&mut settings.promises).unwrap_or(model);
+        if let Some(known) = model.definition().functions
             && let Some(f) = history.functions.iter().find(|f| !known.contains(&f.as_str()))
         {
-            return Err(CheckError::unknown_function(model.name(), f, known).into());
+            return Err(CheckError::unknown_function(model.name(), f, known));
         }
         let task = Task {
             model,
             history,
             settings: &settings,
         };
-        let result = job(model.0.checker, task);
-        match model.0.failure.and_then(OnceLock::get) {
-            Some(problem) => Err(AnyCheckError::Model {
+        let result = job(model.definition().checker, task);
+        match model.definition().failure.and_then(OnceLock::get) {
+            Some(problem) => Err(CheckError::Model {
                 model: model.name(),
                 problem: problem.clone(),
             }),
-            None => Ok(result?),
+            None => result,
         }
     }
 
@@ -258,33 +247,5 @@ impl AnyModel {
         self.run(history, &Settings::default(), |checker, task| {
             Ok(checker.accepts(task))
         }) == Ok(true)
-    }
-}
-
-impl PartialEq for AnyModel {
-    fn eq(&self, other: &AnyModel) -> bool {
-        std::ptr::eq(self.0, other.0)
-    }
-}
-
-impl Eq for AnyModel {}
-
-// A check keeps its state to itself, except for the first error of a custom model.
-impl std::panic::UnwindSafe for AnyModel {}
-impl std::panic::RefUnwindSafe for AnyModel {}
-
-impl std::fmt::Debug for AnyModel {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.name())
-    }
-}
-
-impl<M: Copy + Into<AnyModel>> Analysis<M> {
-    /// Property of a valid history, such as "linearizable" or "regular".
-    pub fn property(&self) -> &'static str {
-        match self.consistency {
-            Consistency::Linearizable => self.model.into().property(),
-            weaker => weaker.property(),
-        }
     }
 }

@@ -4,7 +4,7 @@
 //! the counterexamples all start from the same state.
 
 use crate::verdict::sentence;
-use crate::{AnyModel, Capability, Violation};
+use crate::{Capability, Model, Violation};
 use history::History;
 use std::str::FromStr;
 
@@ -18,7 +18,7 @@ use std::str::FromStr;
 /// "#;
 /// let mut history = history::read_bytes(read)?;
 /// assert_eq!(check(&history, Model::CasRegister)?.verdict, Verdict::Invalid);
-/// "0".parse::<Initial>()?.set(&mut history, Model::CasRegister)?;
+/// Model::CasRegister.set_initial(&mut history, &"0".parse::<Initial>()?)?;
 /// assert_eq!(check(&history, Model::CasRegister)?.verdict, Verdict::Valid);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
@@ -57,7 +57,7 @@ impl FromStr for Initial {
     }
 }
 
-impl AnyModel {
+impl Model {
     /// Sets the initial value of all registers in a history.
     ///
     /// # Errors

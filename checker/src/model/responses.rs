@@ -2,8 +2,8 @@
 //!
 //! A system may return one such response among thousands. It is then unknown whether the operation took
 //! effect, so its outcome becomes unknown, and the rest of the history still gets a verdict. Recorders call
-//! [`AnyModel::response_problem`] immediately. For histories that were recorded without it,
-//! [`AnyModel::malformed_responses`] finds such operations, and [`History::set_unknown`] changes their
+//! [`Model::response_problem`] immediately. For histories that were recorded without it,
+//! [`Model::malformed_responses`] finds such operations, and [`History::set_unknown`] changes their
 //! outcome.
 //!
 //! Some responses contradict the type of their event: `ok` with the value `false`. Client libraries often
@@ -13,7 +13,7 @@
 //! Read next: `results` for results that a model does not check.
 
 use super::results::{self, AMBIGUOUS};
-use crate::{AnyCheckError, AnyModel, Settings};
+use crate::{CheckError, Model, Settings};
 use history::functions::{self, Effect, Returns};
 use history::{History, Operation, Outcome, Value};
 
@@ -40,7 +40,7 @@ pub(crate) fn malformed(
     malformed.collect()
 }
 
-impl AnyModel {
+impl Model {
     /// Finds all responses that do not fit the model.
     ///
     /// # Errors
@@ -49,7 +49,7 @@ impl AnyModel {
         self,
         history: &History,
         settings: &Settings,
-    ) -> Result<Vec<MalformedResponse>, AnyCheckError> {
+    ) -> Result<Vec<MalformedResponse>, CheckError> {
         self.run(history, settings, |checker, task| {
             let mut responses = results::malformed(task);
             responses.extend(checker.malformed_responses(task)?);
@@ -66,7 +66,7 @@ impl AnyModel {
     /// use checker::Model;
     /// use serde_json::json;
     ///
-    /// let read = |result| Model::Set.any().response_problem("read", &json!(null), &result);
+    /// let read = |result| Model::Set.response_problem("read", &json!(null), &result);
     /// assert_eq!(read(json!([1, 2])), None);
     /// assert!(read(json!("busy")).is_some());
     /// ```
@@ -328,18 +328,18 @@ mod tests {
         let add = |element: i64| ("add", json!(element), json!(element));
         let mut lost = history(&[add(1), read(json!("busy")), add(2), read(json!([2]))]);
         let settings = Settings::default();
-        assert!(settings.check(&lost, Model::Set).is_err());
-        let odd = settings.malformed_responses(&lost, Model::Set).unwrap();
+        assert!(Model::Set.check(&lost, &settings).is_err());
+        let odd = Model::Set.malformed_responses(&lost, &settings).unwrap();
         assert_eq!(odd.iter().map(|it| it.operation).collect::<Vec<_>>(), [1]);
         lost.set_unknown(1, odd[0].problem);
         assert!(
-            settings
-                .malformed_responses(&lost, Model::Set)
+            Model::Set
+                .malformed_responses(&lost, &settings)
                 .unwrap()
                 .is_empty()
         );
         assert_eq!(
-            settings.check(&lost, Model::Set).unwrap().verdict,
+            Model::Set.check(&lost, &settings).unwrap().verdict,
             Verdict::Invalid
         );
     }
@@ -347,12 +347,12 @@ mod tests {
     #[test]
     fn a_malformed_argument_is_not_a_malformed_response() {
         let bad = history(&[("acquire", json!(1), json!(1))]);
-        let odd = Settings::default().malformed_responses(&bad, Model::Semaphore);
+        let odd = Model::Semaphore.malformed_responses(&bad, &Settings::default());
         assert_eq!(odd, Ok(Vec::new()), "the number of permits is unknown");
         let bad = history(&[("cas", json!(1), json!(1))]);
         assert!(
-            Settings::default()
-                .malformed_responses(&bad, Model::CasRegister)
+            Model::CasRegister
+                .malformed_responses(&bad, &Settings::default())
                 .is_err()
         );
     }

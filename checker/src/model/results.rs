@@ -13,7 +13,7 @@
 //! Read next: `responses` for results that a model checks but cannot parse.
 
 use super::Task;
-use crate::{AnyModel, CheckError, MalformedResponse};
+use crate::{CheckError, MalformedResponse, Model};
 use history::import::is_applied;
 use history::{History, Operation, Outcome, Value, functions};
 use rustc_hash::FxHashMap;
@@ -91,8 +91,12 @@ macro_rules! updates {
 }
 pub(crate) use updates;
 
-fn update(model: AnyModel, f: &str) -> Option<&'static Update> {
-    model.0.updates.iter().find(|update| update.function == f)
+fn update(model: Model, f: &str) -> Option<&'static Update> {
+    model
+        .definition()
+        .updates
+        .iter()
+        .find(|update| update.function == f)
 }
 
 /// Rejects a history with a result or a field that could change the verdict, but that the model does not
@@ -109,11 +113,11 @@ pub(crate) fn validate(task: Task<'_>) -> Result<(), CheckError> {
         }
     }
     // A custom model gives every argument and result its meaning.
-    if allows_extra || model.0.functions.is_none() {
+    if allows_extra || model.definition().functions.is_none() {
         return Ok(());
     }
     refuse_errors(history, model)?;
-    (model.0.validate_foreign)(history)?;
+    (model.definition().validate_foreign)(history)?;
     refuse_read_arguments(history)
 }
 
@@ -128,7 +132,7 @@ pub(crate) fn malformed(task: Task<'_>) -> Vec<MalformedResponse> {
     extra.filter_map(malformed).collect()
 }
 
-impl AnyModel {
+impl Model {
     /// The update functions that returned more than an acknowledgement, although this model does not check
     /// their results. A check accepts them only with
     /// [`Settings::allows_extra_results`](crate::Settings::allows_extra_results).
@@ -144,7 +148,7 @@ fn allows_extra_results(task: Task<'_>) -> bool {
 }
 
 /// The numbers of the updates with an unchecked result that is not an acknowledgement.
-fn extra_results(history: &History, model: AnyModel) -> Vec<(u32, &'static Update)> {
+fn extra_results(history: &History, model: Model) -> Vec<(u32, &'static Update)> {
     let unchecked = |f: &String| update(model, f).filter(|update| !update.results.are_checked);
     let updates: Vec<_> = history.functions.iter().map(unchecked).collect();
     if updates.iter().all(Option::is_none) {
@@ -159,7 +163,7 @@ fn extra_results(history: &History, model: AnyModel) -> Vec<(u32, &'static Updat
     if extra.is_empty() {
         return extra;
     }
-    let checked = model.0.checked_results.map(|new| new(history));
+    let checked = model.definition().checked_results.map(|new| new(history));
     let mut acknowledges: FxHashMap<(u8, Value), bool> = FxHashMap::default();
     extra.retain(|(number, update)| {
         let operation = &history.operations[*number as usize];
@@ -196,7 +200,7 @@ fn refusal(task: Task<'_>, number: u32, update: &Update) -> Option<&'static str>
     (allows_extra_results(task) && !(update.results.is_success)(&argument, &result)).then_some(MAY_BE_REFUSAL)
 }
 
-fn refuse_errors(history: &History, model: AnyModel) -> Result<(), CheckError> {
+fn refuse_errors(history: &History, model: Model) -> Result<(), CheckError> {
     let errors = history.errors.iter();
     let errors = errors.filter(|(_, error)| !matches!(&***error, "" | "false" | "0"));
     let operations = errors.map(|(number, _)| &history.operations[*number as usize]);

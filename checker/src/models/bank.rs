@@ -195,7 +195,7 @@ mod tests {
         let history = history::read_bytes(lines.as_bytes()).unwrap();
         let mut settings = Settings::default();
         settings.promises.overdraft = overdraft;
-        let analysis = settings.check(&history, Model::Bank)?;
+        let analysis = Model::Bank.check(&history, &settings)?;
         let violations = analysis.violations.into_iter();
         Ok(violations.map(|violation| violation.sentence).collect())
     }
@@ -238,7 +238,7 @@ mod tests {
 {"process":1,"type":"ok","f":"read","value":{"1":5,"2":15}}
 "#;
         let history = history::read_bytes([lines, read, read].concat().as_bytes()).unwrap();
-        let analysis = Settings::default().check(&history, Model::Bank).unwrap();
+        let analysis = Model::Bank.check(&history, &Settings::default()).unwrap();
         let sentences: Vec<&str> = analysis
             .violations
             .iter()

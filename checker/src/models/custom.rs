@@ -17,32 +17,32 @@ pub use state_machine::{StateMachine, Step};
 use crate::model::Definition;
 use crate::objects::check::{BoxedCheck, boxed};
 use crate::objects::checker::ObjectType;
-use crate::{AnyModel, CheckError, Settings};
+use crate::{CheckError, CustomModel, Model, Settings};
 use history::History;
 use object::MachineObject;
 use std::sync::OnceLock;
 use text_machine::TextMachine;
 
-impl AnyModel {
+impl Model {
     /// Creates a model from a state machine. The machine is never dropped, so create each model only once.
-    /// [`AnyModel::from_name`] does not find custom models.
-    pub fn custom(name: &str, machine: impl StateMachine) -> AnyModel {
-        AnyModel::of_text_machine(name, state_machine::Parsing(machine))
+    /// [`Model::from_name`] does not find custom models.
+    pub fn custom(name: &str, machine: impl StateMachine) -> Model {
+        Model::of_text_machine(name, state_machine::Parsing(machine))
     }
 
-    /// Like [`AnyModel::custom`], for the model programs of the harness.
+    /// Like [`Model::custom`], for the model programs of the harness.
     #[doc(hidden)]
-    pub fn of_text_machine(name: &str, machine: impl TextMachine) -> AnyModel {
+    pub fn of_text_machine(name: &str, machine: impl TextMachine) -> Model {
         let checker: &Custom = Box::leak(Box::new(Custom {
             machine: Box::new(machine),
             failure: OnceLock::new(),
         }));
-        AnyModel(Box::leak(Box::new(Definition {
+        Model::Custom(CustomModel(Box::leak(Box::new(Definition {
             names: vec![&*name.to_owned().leak()].leak(),
             about: "a custom model",
             failure: Some(&checker.failure),
             ..Definition::new(checker)
-        })))
+        }))))
     }
 }
 

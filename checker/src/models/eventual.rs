@@ -27,7 +27,7 @@ use super::set::{Set, definition::SET};
 use crate::model::{Checker, Orders, Task, core_events, failures};
 use crate::objects::{analysis::analyse, cause::Causes, check::boxed, job::Job};
 use crate::search::groups::Groups;
-use crate::{AnyAnalysis, Budget, CheckError, Diagnoses, MalformedResponse, Scope, Violation, Watch};
+use crate::{Analysis, Budget, CheckError, Diagnoses, MalformedResponse, Scope, Violation, Watch};
 use history::timeline::phases;
 use history::{Event, History, Operation, Outcome, Phase, Value, functions};
 use rangemap::RangeInclusiveSet;
@@ -47,7 +47,7 @@ impl Eventual {
         task: Task<'_>,
         watch: &Watch,
         diagnoses: &mut Diagnoses,
-    ) -> Result<AnyAnalysis, CheckError> {
+    ) -> Result<Analysis, CheckError> {
         if let Eventual::Set = self {
             return check_set(task, watch, diagnoses);
         }
@@ -72,7 +72,7 @@ impl Checker for Eventual {
         task: Task<'_>,
         watch: &Watch,
         diagnoses: &mut Diagnoses,
-    ) -> Result<AnyAnalysis, CheckError> {
+    ) -> Result<Analysis, CheckError> {
         let budget = Budget::new(&task.settings.limits);
         let mut analysis = self.decide(task, watch, diagnoses)?;
         let check = |task: Task<'_>, _: &Budget| {
@@ -103,7 +103,7 @@ impl Checker for Eventual {
     }
 }
 
-fn check_set(task: Task<'_>, watch: &Watch, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+fn check_set(task: Task<'_>, watch: &Watch, diagnoses: &mut Diagnoses) -> Result<Analysis, CheckError> {
     let (history, settings) = (task.history, task.settings);
     // The diagnosis and the summary need all reads, including those that the reduced history drops.
     let complete = with_set_functions(history);

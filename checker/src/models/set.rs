@@ -285,7 +285,7 @@ impl Set<'_> {
         tally
     }
 
-    /// See [`crate::eventual::stable_latencies`].
+    /// See [`crate::stable_latencies`].
     pub fn stable_latencies(&self) -> Option<Latencies> {
         self.tally().stable_latencies(|number| self.returned(number))
     }

@@ -15,8 +15,8 @@ use crate::proof::format::{gap, list, plain, plain_beside};
 use crate::proof::parts;
 use crate::verdict::sentence;
 use crate::{
-    Analysis, AnyAnalysis, Budget, Capability, CheckError, Diagnoses, Family, IsolationLevels, KeyCounts,
-    Label, MalformedResponse, Reason, ReasonKind, Violation, Watch,
+    Analysis, Budget, Capability, CheckError, Diagnoses, Family, IsolationLevels, KeyCounts, Label,
+    MalformedResponse, Reason, ReasonKind, Violation, Watch,
 };
 use definition::kinds;
 use history::transaction::{self, Action};
@@ -47,7 +47,7 @@ impl Transactions {
 }
 
 impl Checker for Transactions {
-    fn check(&self, task: Task<'_>, _: &Watch, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+    fn check(&self, task: Task<'_>, _: &Watch, diagnoses: &mut Diagnoses) -> Result<Analysis, CheckError> {
         let budget = Budget::new(&task.settings.limits);
         let mut analysis = check(self, task)?;
         if task.model.has(Capability::InitialValue) {
@@ -81,7 +81,7 @@ impl Checker for Transactions {
     }
 }
 
-fn check(checker: &Transactions, task: Task<'_>) -> Result<AnyAnalysis, CheckError> {
+fn check(checker: &Transactions, task: Task<'_>) -> Result<Analysis, CheckError> {
     let (history, settings) = (task.history, task.settings);
     let budget = Budget::new(&settings.limits);
     let (from_null, originals) = checker.with_stand_ins(initial::starting_from_null(history)?);
@@ -287,7 +287,7 @@ mod tests {
         let history = history::read_bytes(STALE.as_bytes()).unwrap();
         let mut settings = Settings::default();
         settings.limits.time = Some(std::time::Duration::ZERO);
-        let analysis = settings.check(&history, Model::ListAppend).unwrap();
+        let analysis = Model::ListAppend.check(&history, &settings).unwrap();
         assert!(analysis.verdict == Verdict::Unknown && analysis.reached_time_limit());
     }
 
@@ -298,7 +298,7 @@ mod tests {
             isolation: Level::Serializable,
             ..Settings::default()
         };
-        let analysis = settings.check(&history, Model::ListAppend).unwrap();
+        let analysis = Model::ListAppend.check(&history, &settings).unwrap();
         assert_eq!(analysis.verdict, Verdict::Valid);
         assert!(analysis.violations.is_empty() && analysis.isolation.is_some());
     }
@@ -320,7 +320,7 @@ mod tests {
                 isolation,
                 ..Settings::default()
             };
-            let analysis = settings.check(&history, Model::ListAppend).unwrap();
+            let analysis = Model::ListAppend.check(&history, &settings).unwrap();
             let found: Vec<&str> = analysis
                 .violations
                 .iter()

@@ -2,10 +2,10 @@
 
 use super::job::Job;
 use super::{initial, keys, weaker};
-use crate::{AnyAnalysis, CheckError, Consistency, Diagnoses};
+use crate::{Analysis, CheckError, Consistency, Diagnoses};
 
 /// Decides the verdict, and explains the violations.
-pub(crate) fn analyse(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+pub(crate) fn analyse(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<Analysis, CheckError> {
     let (objects, operations) = (job.history.keys.len(), job.history.operations.len());
     job.watch.begin(objects, operations, &job.settings.limits);
     let mut analysis = match job.consistency() {

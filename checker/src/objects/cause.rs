@@ -19,7 +19,7 @@ mod stale;
 use super::findings::findings;
 use super::job::Job;
 use crate::verdict::sentence;
-use crate::{AnyAnalysis, Diagnoses, Diagnosis, Evidence, Family, Fate, Severity, Violation};
+use crate::{Analysis, Diagnoses, Diagnosis, Evidence, Family, Fate, Severity, Violation};
 use rustc_hash::FxHashMap;
 use settled::Settled;
 use stale::{NEARBY_MAX, is_stale};
@@ -55,7 +55,7 @@ impl<'j, 'a> Causes<'j, 'a> {
     pub fn diagnose_final_reads(
         job: &'j Job<'a>,
         final_reads: Vec<u32>,
-        analysis: &mut AnyAnalysis,
+        analysis: &mut Analysis,
         diagnoses: &mut Diagnoses,
     ) {
         let mut causes = Causes::new(job, analysis.invalid_keys.clone());
@@ -119,7 +119,7 @@ impl<'j, 'a> Causes<'j, 'a> {
     }
 
     /// Stores the diagnoses of all invalid objects, and counts them in the findings.
-    pub fn finish(&self, analysis: &mut AnyAnalysis, diagnoses: &mut Diagnoses) {
+    pub fn finish(&self, analysis: &mut Analysis, diagnoses: &mut Diagnoses) {
         let violations = FxHashMap::from_iter(analysis.violations.iter().map(|it| (it.key, it)));
         let diagnose = |key: &u32| Some((*key, self.diagnosis(*key, violations.get(key).copied())?));
         diagnoses.objects = analysis.invalid_keys.iter().filter_map(diagnose).collect();
@@ -150,7 +150,7 @@ impl<'j, 'a> Causes<'j, 'a> {
 
     fn family(&self, fate: Fate) -> &'static Family {
         match fate {
-            Fate::Lost => self.job.model.0.loss,
+            Fate::Lost => self.job.model.definition().loss,
             Fate::Diverged => &Family::DIVERGED,
             Fate::Stale => &Family::STALE_READ,
             Fate::Undecided => &Family::MISSED_UPDATE,

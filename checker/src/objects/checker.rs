@@ -7,7 +7,7 @@ use super::weaker;
 use crate::model::{Checker, Orders, Task, failures, responses};
 use crate::search::groups::Groups;
 use crate::{
-    AnyAnalysis, Budget, CheckError, Consistency, Diagnoses, Limits, MalformedResponse, Scope, Settings,
+    Analysis, Budget, CheckError, Consistency, Diagnoses, Limits, MalformedResponse, Scope, Settings,
     Violation, Watch,
 };
 use history::{Event, History};
@@ -54,7 +54,7 @@ impl<T: ObjectType> Checker for T {
         task: Task<'_>,
         watch: &Watch,
         diagnoses: &mut Diagnoses,
-    ) -> Result<AnyAnalysis, CheckError> {
+    ) -> Result<Analysis, CheckError> {
         let check = self.new_check(task.history, task.settings)?;
         let job = Job::new(task, &*check, watch);
         let mut analysis = analyse(&job, diagnoses)?;
@@ -87,7 +87,7 @@ impl<T: ObjectType> Checker for T {
     }
 
     fn counterexample(&self, task: Task<'_>, violation: &Violation) -> Result<Vec<Event>, CheckError> {
-        let history = &*(task.model.0.for_export)(task.history);
+        let history = &*(task.model.definition().for_export)(task.history);
         let (check, by_key) = (self.new_check(history, task.settings)?, Groups::by_key(history));
         if task.model.has_scope(violation, Scope::History) {
             check.validate()?;
@@ -101,7 +101,7 @@ impl<T: ObjectType> Checker for T {
 fn diagnose_failures(
     object: &dyn ObjectType,
     job: &Job<'_>,
-    analysis: &mut AnyAnalysis,
+    analysis: &mut Analysis,
     diagnoses: &mut Diagnoses,
 ) {
     let has_changed = if job.consistency() == Consistency::Linearizable {

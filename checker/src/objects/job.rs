@@ -3,13 +3,13 @@
 use super::check::{KeyVerdict, ObjectCheck};
 use crate::model::Task;
 use crate::search::groups::Groups;
-use crate::{AnyAnalysis, AnyModel, Budget, CheckError, Consistency, KeyCounts, Settings, Violation, Watch};
+use crate::{Analysis, Budget, CheckError, Consistency, KeyCounts, Model, Settings, Violation, Watch};
 use history::History;
 use std::ops::Range;
 use std::sync::Arc;
 
 pub(crate) struct Job<'a> {
-    pub model: AnyModel,
+    pub model: Model,
     pub history: &'a History,
     pub settings: &'a Settings,
     pub check: &'a dyn ObjectCheck,
@@ -76,12 +76,7 @@ impl<'a> Job<'a> {
     }
 
     /// An analysis with the statistics of the searches so far.
-    pub(super) fn analysis(
-        &self,
-        algorithm: &str,
-        keys: KeyCounts,
-        violations: Vec<Violation>,
-    ) -> AnyAnalysis {
+    pub(super) fn analysis(&self, algorithm: &str, keys: KeyCounts, violations: Vec<Violation>) -> Analysis {
         let mut analysis = self.task().analysis(algorithm, keys, violations);
         let key_sizes = self.keys().map(|key| self.by_key.get(key).len());
         analysis.consistency = self.consistency();

@@ -8,7 +8,7 @@ use super::check::KeyVerdict;
 use super::job::Job;
 use super::violations;
 use crate::search::parallel;
-use crate::{AnyAnalysis, Budget, CheckError, Diagnoses, KeyCounts};
+use crate::{Analysis, Budget, CheckError, Diagnoses, KeyCounts};
 use history::History;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 const OPERATIONS_PER_TASK: usize = 2_000;
 
 /// Checks every key, and explains the violations.
-pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<Analysis, CheckError> {
     let algorithms = AlgorithmCounts::default();
     // Only the error of the lowest key is returned, so keys after an error are skipped.
     let first_error = AtomicUsize::new(usize::MAX);

@@ -18,10 +18,7 @@ use crate::consistency::{WHOLE_MAX, remaining_guarantees};
 use crate::search::calls::{metered_search, select};
 use crate::search::erased::{ErasedCall, ErasedCalls};
 use crate::search::parallel;
-use crate::{
-    Analysis, AnyAnalysis, Budget, CheckError, Diagnoses, Limits, ReasonKind, Severity, ShrinkBudget,
-    Violation,
-};
+use crate::{Analysis, Budget, CheckError, Diagnoses, Limits, ReasonKind, Severity, ShrinkBudget, Violation};
 use history::{History, NEVER};
 use std::cell::OnceCell;
 use std::time::Duration;
@@ -37,7 +34,7 @@ const EXPLANATION_STEPS_MAX: u64 = 200_000_000;
 pub(super) fn explain(
     job: &Job<'_>,
     contradictions: &[Contradiction],
-    analysis: &mut AnyAnalysis,
+    analysis: &mut Analysis,
     diagnoses: &mut Diagnoses,
 ) -> Result<(), CheckError> {
     if let ShrinkBudget::Time(time) = job.settings.shrink
@@ -151,7 +148,7 @@ impl<'a> Explainer<'_, 'a> {
     fn add_guarantees(&self, case: &Case<'a>, violation: &mut Violation, budget: &Budget) {
         let (history, shrinking) = (self.job.history, budget.for_shrinking());
         let budget = shrinking.as_ref().unwrap_or(budget);
-        if !self.job.model.0.checks_guarantees || budget.is_late() {
+        if !self.job.model.definition().checks_guarantees || budget.is_late() {
             return;
         }
         let erased = self.erased(case);

@@ -17,10 +17,10 @@ mod whole_history;
 pub(super) use problem::Objects;
 
 use super::job::Job;
-use crate::{AnyAnalysis, CheckError, Consistency, Diagnoses};
+use crate::{Analysis, CheckError, Consistency, Diagnoses};
 
 /// Decides a consistency model that is weaker than linearizability. The model must accept all operations.
-pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<Analysis, CheckError> {
     match job.settings.consistency {
         Consistency::Regular => regularity::decide(job, diagnoses),
         _ => whole_history::decide(job),

@@ -2,7 +2,7 @@
 //!
 //! If A must come before B, and B before A, no order is legal. The shortest cycle is shown.
 
-use crate::{Reason, ReasonKind};
+use crate::ReasonKind;
 use petgraph::algo::{dijkstra, toposort};
 use petgraph::graph::{DiGraph, EdgeReference, NodeIndex};
 use petgraph::visit::EdgeRef;
@@ -71,18 +71,17 @@ impl Argument {
 }
 
 /// Whether the reasons form a cycle: each begins where the previous reason ended.
-pub fn is_cycle(reasons: &[Reason]) -> bool {
+#[cfg(test)]
+pub fn is_cycle(reasons: &[crate::Reason]) -> bool {
     let ends = reasons.iter().map(|reason| reason.to);
     let starts = reasons.iter().cycle().skip(1).map(|reason| reason.from);
     !reasons.is_empty() && ends.zip(starts).all(|(end, start)| end == start)
 }
 
-#[doc(hidden)]
-pub use is_cycle as is_loop;
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Reason;
     use rand::{RngExt, SeedableRng};
     use rand_chacha::ChaCha8Rng;
 

@@ -307,7 +307,3 @@ fn permutations(size: usize, may_follow: impl Fn(usize, usize) -> bool) -> Vec<V
     }
     orders
 }
-
-#[doc(hidden)]
-#[deprecated(note = "renamed to `Explanation`")]
-pub type Telling = crate::Explanation;

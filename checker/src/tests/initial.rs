@@ -1,7 +1,7 @@
 //! Setting an initial value, and suggesting one.
 
 use crate::model::initial::{Initial, InitialError, as_argument};
-use crate::{Analysis, CheckError, Model, Options, Verdict, check, counterexample_events};
+use crate::{Analysis, CheckError, Model, Settings, Verdict, check};
 use history::History;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -27,7 +27,7 @@ fn history(lines: &[&str]) -> History {
 fn check_with_initial(lines: &[&str], initial: &str) -> Analysis {
     let mut history = history(lines);
     let initial: Initial = initial.parse().unwrap();
-    initial.set(&mut history, Model::CasRegister).unwrap();
+    Model::CasRegister.set_initial(&mut history, &initial).unwrap();
     check(&history, Model::CasRegister).unwrap()
 }
 
@@ -63,15 +63,17 @@ fn a_register_starts_with_the_given_value() {
 fn an_exported_counterexample_writes_the_initial_value() {
     let mut history = history(&["1 write 5 5", "1 read null 0"]);
     let model = Model::CasRegister;
-    Initial::from(serde_json::json!(0))
-        .set(&mut history, model)
+    model
+        .set_initial(&mut history, &Initial::from(serde_json::json!(0)))
         .unwrap();
     let analysis = check(&history, model).unwrap();
     let violation = &analysis.violations[0];
     assert_eq!(violation.code, "register.missed-update");
     let held = |line: &String| line.contains("At first, key 1 held 0.");
     assert!(violation.detail.iter().any(held), "{violation:#?}");
-    let events = counterexample_events(&history, model, &Options::default(), violation).unwrap();
+    let events = model
+        .counterexample_events(&history, &Settings::default(), violation)
+        .unwrap();
     let lines: Vec<String> = events
         .iter()
         .map(|event| serde_json::to_string(event).unwrap())
@@ -153,10 +155,8 @@ fn check_transactions(
         .collect();
     let mut history = history(&lines.iter().map(String::as_str).collect::<Vec<_>>());
     if let Some(initial) = initial {
-        initial
-            .parse::<Initial>()
-            .unwrap()
-            .set(&mut history, model)
+        model
+            .set_initial(&mut history, &initial.parse().unwrap())
             .unwrap();
     }
     check(&history, model)
@@ -250,6 +250,6 @@ fn an_initial_value_acts_like_a_first_transaction() {
 #[test]
 fn other_models_reject_an_initial_value() {
     let mut history = history(&[]);
-    let refused = Initial::from(serde_json::json!(0)).set(&mut history, Model::Queue);
+    let refused = Model::Queue.set_initial(&mut history, &Initial::from(serde_json::json!(0)));
     assert_eq!(refused, Err(InitialError::NotARegister("queue")));
 }

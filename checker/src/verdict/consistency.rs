@@ -2,7 +2,6 @@
 
 /// The guarantee that a history of objects has to satisfy. [`crate::consistency`] has the definitions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-#[non_exhaustive]
 pub enum Consistency {
     /// One order explains all responses and respects real time.
     #[default]

@@ -9,7 +9,7 @@ use super::kind::Family;
 use history::{History, NEVER};
 use std::collections::BTreeMap;
 
-/// The diagnoses of one check; see [`AnyModel::diagnose`](crate::AnyModel::diagnose).
+/// The diagnoses of one check; see [`Model::diagnose`](crate::Model::diagnose).
 #[derive(Clone, Debug, Default)]
 pub struct Diagnoses {
     /// By key.
@@ -27,7 +27,6 @@ pub struct Diagnoses {
 
 /// What went wrong with an object.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Diagnosis {
     /// The family under which the findings count the object.
     pub family: &'static Family,
@@ -37,7 +36,6 @@ pub struct Diagnosis {
 
 /// Updates that were recorded as failed. The object is legal if they took effect.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct FailedUpdates {
     /// Indices of `History::operations`, ascending. Empty if the check reached its limit before it could tell whether
     /// failed updates explain the object.
@@ -62,7 +60,6 @@ impl FailedUpdates {
 
 /// The number of nodes that were asked for their final state, or of clients if the nodes are unknown.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct FinalReads {
     /// Nodes with a successful final read.
     pub answered: usize,
@@ -72,7 +69,6 @@ pub struct FinalReads {
 
 /// What became of an acknowledged update that a response missed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Fate {
     /// All last reads miss the update, although the system had time to catch up.
     Lost,
@@ -86,7 +82,6 @@ pub enum Fate {
 
 /// The operations that show the fate of an update. All numbers are indices of `History::operations`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Evidence {
     /// The conclusion.
     pub fate: Fate,
@@ -105,7 +100,6 @@ pub struct Evidence {
 
 /// Known elements that some last read lacks, by their [`Fate`].
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct MissingElements {
     /// Elements that all last reads lack.
     pub lost: Named,

@@ -22,8 +22,8 @@ use super::diagnosis::MissingElements;
 use history::text::counted;
 use serde::{Deserialize, Serialize};
 
-pub(super) const LOST: &str = "lost";
-pub(super) const UNDECIDED: &str = "missing at the end";
+pub(crate) const LOST: &str = "lost";
+pub(crate) const UNDECIDED: &str = "missing at the end";
 
 /// Counts of elements by their fate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -159,7 +159,7 @@ impl ElementSummary {
     }
 
     /// `missing` has the elements that the last reads lack, with their descriptions.
-    pub(super) fn sentence_with(&self, missing: &[(&Named, &str)]) -> String {
+    pub(crate) fn sentence_with(&self, missing: &[(&Named, &str)]) -> String {
         let problems = [
             (&self.unaccounted, "gone, perhaps by a removal of unknown outcome"),
             (&self.duplicated, "duplicated"),

@@ -28,6 +28,14 @@ pub enum CheckError {
     /// The history cannot be parsed as transactions for an isolation check.
     #[error(transparent)]
     Transactions(isolation::ReadError),
+    /// A custom model failed.
+    #[error("the model `{model}` failed: {problem}")]
+    Model {
+        /// Name of the model.
+        model: &'static str,
+        /// The first error of the model.
+        problem: String,
+    },
     /// The independent checker disagrees with the algorithm. This is a bug in this crate.
     #[error(
         "the verdict on key {key} failed verification: {problem}; this is a bug in the checker, please report it"
@@ -54,22 +62,4 @@ impl CheckError {
         let (key, problem) = (history.key_name(key), problem.into());
         CheckError::Disagreement { key, problem }
     }
-}
-
-/// Reason why a check against an [`AnyModel`](crate::AnyModel) has no verdict.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
-pub enum AnyCheckError {
-    /// The history does not fit the model, or the checker has a bug.
-    #[error(transparent)]
-    Check(#[from] CheckError),
-    /// A custom model failed.
-    #[error("the model `{model}` failed: {problem}")]
-    #[non_exhaustive]
-    Model {
-        /// Name of the model.
-        model: &'static str,
-        /// The first error of the model.
-        problem: String,
-    },
 }

@@ -6,7 +6,6 @@ use crate::Explanation;
 
 /// A kind of violation. [`Kind::of`] finds the kind of a code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Kind {
     /// Stable code, such as `register.stale-read`.
     pub code: &'static str,
@@ -20,7 +19,6 @@ pub struct Kind {
 
 /// The part of a history that breaks a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Scope {
     /// The operations on one object.
     Object,
@@ -36,7 +34,6 @@ pub enum Scope {
 
 /// Kinds of violation that mean the same to the users of a system, in any model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Family {
     /// Cost of the violations.
     pub severity: Severity,

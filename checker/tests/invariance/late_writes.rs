@@ -26,9 +26,11 @@ fn history(seed: u64, operations: u64) -> String {
 #[test]
 fn unique_values_lead_the_search_to_the_order() {
     let history = history::read_bytes(history(1, 600).as_bytes()).unwrap();
-    let mut settings = Settings::default();
-    settings.consistency = Consistency::Sequential;
-    let analysis = settings.check(&history, Model::CasRegister).unwrap();
+    let settings = Settings {
+        consistency: Consistency::Sequential,
+        ..Settings::default()
+    };
+    let analysis = Model::CasRegister.check(&history, &settings).unwrap();
     assert_eq!(analysis.verdict, Verdict::Valid);
     assert_eq!(analysis.stats.algorithm, "search in process order");
 }

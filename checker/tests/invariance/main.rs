@@ -34,7 +34,7 @@ fn import(text: &str) -> History {
 }
 
 fn verdict(text: &str, model: Model, settings: &Settings) -> Verdict {
-    let analysis = settings.check(&import(text), model);
+    let analysis = model.check(&import(text), settings);
     analysis
         .unwrap_or_else(|error| panic!("{}: {error}\n{text}", model.name()))
         .verdict
@@ -42,9 +42,10 @@ fn verdict(text: &str, model: Model, settings: &Settings) -> Verdict {
 
 /// Settings that spend no time on explanations.
 fn settings() -> Settings {
-    let mut settings = Settings::default();
-    settings.shrink = ShrinkBudget::Nothing;
-    settings
+    Settings {
+        shrink: ShrinkBudget::Nothing,
+        ..Settings::default()
+    }
 }
 
 /// Asserts for all models that the variants of a history have its verdict, and that both verdicts occur.

@@ -220,8 +220,9 @@ fn an_exported_counterexample_keeps_the_previous_values() {
     let model = Model::CasRegister;
     let history = import(&file("put 4 -> null; put 5 -> null"), "put.result=previous").unwrap();
     let violation = &checker::check(&history, model).unwrap().violations[0];
-    let events =
-        checker::counterexample_events(&history, model, &checker::Options::default(), violation).unwrap();
+    let events = model
+        .counterexample_events(&history, &checker::Settings::default(), violation)
+        .unwrap();
     assert!(
         events
             .iter()
@@ -249,8 +250,8 @@ fn a_run_keeps_extra_results_unless_they_may_be_refusals() {
     assert_eq!(model.unchecked_results(&revisions), ["cas", "write"]);
     let refused = run("write 4; cas [6,7] -> 4");
     assert!(checker::check(&refused, model).is_err());
-    let odd = checker::Settings::default()
-        .malformed_responses(&refused, model)
+    let odd = model
+        .malformed_responses(&refused, &checker::Settings::default())
         .unwrap();
     assert_eq!(odd.iter().map(|it| it.operation).collect::<Vec<_>>(), [1]);
 }

@@ -1,5 +1,4 @@
-//! The public API: imported results, deprecated names and recorded histories.
+//! The public API: imported results and recorded histories.
 
 mod imported_results;
-mod old_names;
 mod recorded;

@@ -4,7 +4,7 @@
 //! -p checker --test public_api recorded` checks another directory. It needs a `verdicts.tsv` with a heading and one
 //! line per history: file, model, verdict.
 
-use checker::{Model, Verdict, check, fitting};
+use checker::{Model, Verdict, check};
 use history::read_file;
 use std::path::PathBuf;
 
@@ -51,9 +51,12 @@ fn the_model_is_inferred_from_the_operations() {
     let event = |f: &str, value: &str| {
         format!(r#"{{"process":0,"type":"invoke","f":"{f}","value":{value},"time":0}}"#)
     };
-    assert_eq!(fitting(&read(&event("propose", "1"))), [Model::Decree]);
-    assert_eq!(fitting(&read(&event("cas", "[1,2]"))), [Model::CasRegister]);
+    assert_eq!(Model::fitting(&read(&event("propose", "1"))), [Model::Decree]);
+    assert_eq!(
+        Model::fitting(&read(&event("cas", "[1,2]"))),
+        [Model::CasRegister]
+    );
     // A compare-and-set with a single value fits no model.
-    assert_eq!(fitting(&read(&event("cas", "1"))), []);
-    assert!(fitting(&read(&event("read", "null"))).len() > 2);
+    assert_eq!(Model::fitting(&read(&event("cas", "1"))), []);
+    assert!(Model::fitting(&read(&event("read", "null"))).len() > 2);
 }

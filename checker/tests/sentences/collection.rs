@@ -80,9 +80,9 @@ fn a_counterexample_leaves_the_other_elements_out() {
     let it = violation(Model::Queue, &script);
     let sentence = "20 was enqueued but never dequeued, although 21, enqueued later, was.";
     assert_explained(&it, "queue.missed-update", sentence, 3);
-    let few =
-        checker::counterexample_events(&history(&script), Model::Queue, &checker::Options::default(), &it)
-            .unwrap();
+    let few = Model::Queue
+        .counterexample_events(&history(&script), &checker::Settings::default(), &it)
+        .unwrap();
     let invokes = few.iter().filter(|event| event.kind == EventType::Invoke);
     assert_eq!(invokes.count(), 3);
 }

@@ -57,11 +57,7 @@ fn lost_data_is_reported_before_a_stale_read() {
             ),
         ]
     );
-    let descriptions: Vec<&str> = found
-        .findings()
-        .iter()
-        .map(|finding| finding.description)
-        .collect();
+    let descriptions: Vec<&str> = found.findings.iter().map(|finding| finding.description).collect();
     assert_eq!(descriptions, ["lost acknowledged writes", "had stale reads"]);
 }
 

@@ -2,7 +2,7 @@
 //! counterexample consists of the possible states at one moment and the operations that contradict them.
 
 use crate::script::{analysis, history};
-use checker::{Model, Options, Violation, check, counterexample_events};
+use checker::{Model, Settings, Violation, check};
 
 /// The violation of a long history.
 fn violation(model: Model, script: &str) -> Violation {
@@ -40,8 +40,9 @@ fn a_read_contradicts_the_values_that_a_register_can_have_held() {
     assert_eq!(possible.updates.len(), 1);
     // The exported counterexample is illegal too, because it includes all operations that the states depend
     // on.
-    let events =
-        counterexample_events(&history(&script), Model::CasRegister, &Options::default(), &found).unwrap();
+    let events = Model::CasRegister
+        .counterexample_events(&history(&script), &Settings::default(), &found)
+        .unwrap();
     let lines: Vec<String> = events
         .iter()
         .map(|event| serde_json::to_string(event).unwrap())

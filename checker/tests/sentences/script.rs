@@ -2,7 +2,7 @@
 //! function, and the value as JSON (null if omitted). `1 dequeue -> 31` is short for an operation that
 //! completes immediately; without an arrow, it returns its argument. Events are ten milliseconds apart.
 
-use checker::{Analysis, Model, Options, Verdict, Violation, check_with};
+use checker::{Analysis, Model, Settings, Verdict, Violation};
 use history::{History, read_bytes};
 
 /// Parses a script.
@@ -31,11 +31,11 @@ fn events(line: &str) -> Vec<[&str; 4]> {
 
 /// Checks a script.
 pub fn analysis(model: Model, script: &str, strict_fail: bool) -> Analysis {
-    let options = Options {
+    let options = Settings {
         strict_fail,
-        ..Options::default()
+        ..Settings::default()
     };
-    check_with(&history(script), model, &options).unwrap()
+    model.check(&history(script), &options).unwrap()
 }
 
 /// The violation of a script, which must be verified and minimal.

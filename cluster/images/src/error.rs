@@ -18,7 +18,6 @@ pub struct ImageError {
 ///
 /// Text from servers and archives is escaped and truncated.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 #[expect(missing_docs, reason = "the messages say it")]
 pub enum Problem {
     #[error(

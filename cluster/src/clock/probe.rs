@@ -27,7 +27,7 @@ impl Sample {
 }
 
 /// The machine's time in nanoseconds since 1970.
-pub fn now_ns() -> i128 {
+fn now_ns() -> i128 {
     let now = SystemTime::now();
     match now.duration_since(UNIX_EPOCH) {
         Ok(since) => since.as_nanos() as i128,

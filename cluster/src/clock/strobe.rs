@@ -1,6 +1,5 @@
 //! A clock that jumps between two offsets until it is stopped.
 
-use crate::error::Error;
 use std::io;
 use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
@@ -19,24 +18,15 @@ pub struct Strobe {
 impl Strobe {
     /// Calls `jump` once per `every`, alternating between `true` and `false`. Missed jumps are not made up
     /// for.
-    pub fn start(
-        node: &str,
-        every: Duration,
-        jump: impl Fn(bool) -> Result<(), Error> + Send + 'static,
-    ) -> io::Result<Strobe> {
+    pub fn start(node: &str, every: Duration, jump: impl Fn(bool) + Send + 'static) -> io::Result<Strobe> {
         let (stop_sender, stopped) = sync_channel(0);
-        let name = node.to_owned();
         let run = move || {
             let mut next = Instant::now() + every;
             let mut jumps = 0;
             while stopped.recv_timeout(next.saturating_duration_since(Instant::now()))
                 == Err(RecvTimeoutError::Timeout)
             {
-                if let Err(error) = jump(jumps % 2 == 0) {
-                    // The failure also shows in the number of jumps.
-                    tracing::warn!("the strobe of {name} has stopped: {error}");
-                    break;
-                }
+                jump(jumps % 2 == 0);
                 jumps += 1;
                 next = (next + every).max(Instant::now());
             }
@@ -80,7 +70,6 @@ mod tests {
         let jump = move |odd| {
             // Ignore the error if the receiver is gone.
             let _ = sender.send(odd);
-            Ok(())
         };
         let strobe = Strobe::start("n1", Duration::from_millis(1), jump).unwrap();
         let seen: Vec<bool> = receiver.iter().take(3).collect();

@@ -8,37 +8,53 @@ pub mod resumed;
 pub mod virtual_time;
 
 use super::ClockScope;
-use super::driver::{ClockDirectory, Driver};
 use super::probe::{self, Sample};
 use crate::clock_setting::{NS, Setting};
 use crate::error::{Context, Error, Missing, failure};
 use crate::kernel::trace::Tracing;
+use crate::sandbox::{self, SHARED_MEMORY};
 use crate::threads::lock;
 pub use crate::tracer::Redirection;
 use crate::tracer::page::PageWriter;
 use crate::tracer::{Tracer, Translation, calls};
 use descriptor::{CommandLine, SharedDirectory};
+use std::fs::{self, Permissions};
 use std::io;
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 const PAGE_FILE: &str = "page";
 
 /// Where programs in a container image find the clock's directory.
 const DIRECTORY_IN_IMAGE: &str = "/harness-clock";
 
-/// Examines the vDSO, and checks that a traced program sees an offset.
+/// The remedy if the trial of a tracer fails.
+pub const TRACER_NEEDS: &str =
+    "the tracer needs x86-64 or arm64, and a machine that allows ptrace and seccomp";
+
+/// Prepares this process for clock faults. It must have a private mount namespace.
 ///
 /// # Errors
 /// Names what this machine does not allow.
-pub fn prepare() -> Result<Redirection, Error> {
+pub fn prepare() -> Result<Redirection, Missing> {
+    sandbox::mount_own_shared_memory().map_err(|error| Missing {
+        reason: format!("cannot mount a private {SHARED_MEMORY} in the sandbox: {error}"),
+        fix: "check the kernel log, or test without clock faults".to_owned(),
+    })?;
+    try_redirection().map_err(|error| Missing::new(error.to_string(), TRACER_NEEDS))
+}
+
+/// Examines the vDSO, and checks that a traced program sees an offset.
+fn try_redirection() -> Result<Redirection, Error> {
     let redirection = Redirection::new()?;
     let trial =
         VdsoClock::new("a trial", &redirection, ClockScope::Wall, false).context("cannot start a tracer")?;
     let offset_ns = 3600 * NS;
-    trial.change(&|_, _| Setting::offset(offset_ns), 1000)?;
+    trial.change(&|_, _| Setting::offset(offset_ns), 1000);
     let sample = trial.sample().context("cannot trace a program")?;
     if (sample.offset_ns() - offset_ns).abs() <= sample.uncertainty_ns() + NS {
         Ok(redirection)
@@ -50,7 +66,7 @@ pub fn prepare() -> Result<Redirection, Error> {
 /// The redirected clocks of one node.
 #[derive(Debug)]
 pub struct VdsoClock {
-    tracer: Tracer,
+    pub tracer: Tracer,
     page: Mutex<PageWriter>,
     directory: ClockDirectory,
 }
@@ -86,6 +102,42 @@ impl VdsoClock {
             directory,
         })
     }
+
+    /// Replaces the setting of the wall clock with the result of `wall`, which gets the current setting and the
+    /// true time. Also sets the rate of the monotonic clock, if that clock is in the scope of the run.
+    pub fn change(&self, wall: &dyn Fn(Setting, i128) -> Setting, monotonic_per_mille: u64) {
+        lock(&self.page).change(wall, monotonic_per_mille);
+    }
+
+    /// The current setting of the wall clock.
+    pub fn setting(&self) -> Setting {
+        lock(&self.page).wall()
+    }
+
+    /// Whether a program has read the clock since the last call.
+    pub fn was_read(&self) -> bool {
+        lock(&self.page).was_read()
+    }
+
+    /// Reads the clock with a new program.
+    pub fn sample(&self) -> Result<Sample, Error> {
+        sample(&self.tracer.tracing)
+    }
+
+    /// Names the clock's directory in a variable that no program reads, because a node's `/dev/shm` contains the
+    /// paths that its environment names.
+    pub fn adapt_command(&self, command: &mut CommandLine) {
+        let path = self.directory.path.clone();
+        command.env.insert("HARNESS_CLOCK".to_owned(), path);
+    }
+
+    /// The directory to mount into a container.
+    pub fn shared_directory(&self) -> SharedDirectory {
+        SharedDirectory {
+            read_only: false,
+            ..SharedDirectory::read_only(&self.directory.path, DIRECTORY_IN_IMAGE)
+        }
+    }
 }
 
 /// Reads the wall clock with a traced program.
@@ -100,46 +152,28 @@ fn sample(tracing: &Tracing) -> Result<Sample, Error> {
     probe::sample(date)
 }
 
-impl Driver for VdsoClock {
-    fn change(&self, wall: &dyn Fn(Setting, i128) -> Setting, monotonic_per_mille: u64) -> io::Result<()> {
-        lock(&self.page).change(wall, monotonic_per_mille);
-        Ok(())
-    }
+/// The directory for the files of one clock. It is in shared memory, so that reading the clock never waits for a
+/// disk. Dropping it removes it.
+#[derive(Debug)]
+struct ClockDirectory {
+    path: String,
+}
 
-    fn setting(&self) -> Setting {
-        lock(&self.page).wall()
+impl ClockDirectory {
+    fn create() -> io::Result<ClockDirectory> {
+        static CLOCKS: AtomicU64 = AtomicU64::new(1);
+        let number = CLOCKS.fetch_add(1, Ordering::Relaxed);
+        let path = format!("{SHARED_MEMORY}/harness_{number}");
+        fs::create_dir(&path)?;
+        // The node's programs may change to another user.
+        fs::set_permissions(&path, Permissions::from_mode(0o755))?;
+        Ok(ClockDirectory { path })
     }
+}
 
-    fn was_read(&self) -> bool {
-        lock(&self.page).was_read()
-    }
-
-    fn sample(&self) -> Result<Sample, Error> {
-        sample(&self.tracer.tracing)
-    }
-
-    fn adapt_command(&self, command: &mut CommandLine, image: Option<&Path>) -> Result<(), Missing> {
-        // No program reads this variable. A node's `/dev/shm` contains the paths that its environment names.
-        if image.is_none() {
-            command
-                .env
-                .insert("HARNESS_CLOCK".to_owned(), self.directory.path.clone());
-        }
-        Ok(())
-    }
-
-    fn directories(&self) -> Vec<SharedDirectory> {
-        vec![SharedDirectory {
-            read_only: false,
-            ..SharedDirectory::read_only(&self.directory.path, DIRECTORY_IN_IMAGE)
-        }]
-    }
-
-    fn tracing(&self) -> Option<&Tracing> {
-        Some(&self.tracer.tracing)
-    }
-
-    fn tracer(&self) -> Option<nix::unistd::Pid> {
-        Some(self.tracer.pid)
+impl Drop for ClockDirectory {
+    fn drop(&mut self) {
+        // After an error, the directory disappears with the private `/dev/shm`.
+        let _ = fs::remove_dir_all(&self.path);
     }
 }

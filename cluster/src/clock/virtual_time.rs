@@ -14,9 +14,8 @@ mod file_times;
 pub use assistance::Sleep;
 
 use super::ResumedClock;
-use super::faketime::OVERRIDE;
-use super::vdso::Redirection;
 use super::vdso::virtual_time::{self, Counter, Expiry, Seed, Start, Status, VirtualClock, VirtualTime};
+use super::vdso::{Redirection, TRACER_NEEDS};
 use crate::clock_setting::NS;
 use crate::error::Missing;
 use crate::kernel::trace::Tracing;
@@ -51,14 +50,7 @@ const ENDLESS_NS: i128 = 365 * 24 * 3600 * NS;
 
 /// Checks that this machine can stop clocks.
 pub fn prepare() -> Result<Redirection, Missing> {
-    if std::env::var_os(OVERRIDE).is_some() {
-        return Err(Missing::new(
-            "libfaketime cannot stop clocks",
-            format!("unset {OVERRIDE}"),
-        ));
-    }
-    let fix = "the tracer needs x86-64 or arm64, and a machine that allows ptrace and seccomp";
-    virtual_time::prepare().map_err(|error| Missing::new(error.to_string(), fix))
+    virtual_time::prepare().map_err(|error| Missing::new(error.to_string(), TRACER_NEEDS))
 }
 
 /// Creates the virtual clocks of these nodes.

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 /// Why a node did not start. The node is down, except after `NotDown` and `Unknown`.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum StartError {
     /// There is no such node.
     #[error("cannot start {node:?}: there is no node of this name")]
@@ -125,7 +124,6 @@ impl StartError {
 
 /// The reason why a readiness probe failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ReadinessError {
     /// Nothing listens at the address.
     #[error("Connection refused")]

@@ -75,7 +75,7 @@ impl Cluster {
             return node.state() == NodeState::Down;
         };
         let time = stopped_time(node);
-        let ordinary_tracer = || node.machine.devices()?.clock.as_ref()?.tracer();
+        let ordinary_tracer = || Some(node.machine.devices()?.clock.as_ref()?.tracer());
         let tracer = time.as_ref().map(NodeTime::tracer).or_else(ordinary_tracer);
         let adopter = node.machine.init().unwrap_or_else(Pid::this);
         let is_asleep = process.is_asleep(tracer.as_slice(), adopter, is_disk_frozen(node), Extent::All);

@@ -403,7 +403,7 @@ impl Node {
         let mut command = recipe.joining_command_line(&self.values(network, joined).variables());
         command.argv.extend(spec.extra_args.iter().cloned());
         make_program_absolute(&mut command)?;
-        self.machine.adapt_command(recipe, &mut command)?;
+        self.machine.adapt_command(&mut command);
         Ok(command)
     }
 

@@ -34,7 +34,7 @@ impl Programs {
         let mut command = recipe.command_line(variables);
         command.argv.extend(extra_args.iter().cloned());
         make_program_absolute(&mut command)?;
-        machine.adapt_command(recipe, &mut command)?;
+        machine.adapt_command(&mut command);
         let first_args = recipe.first_args(variables);
         let first_command = (!first_args.is_empty()).then(|| {
             let mut first_command = command.clone();
@@ -45,7 +45,7 @@ impl Programs {
         companions.retain(|_| machine.starts_programs());
         for (_, companion) in &mut companions {
             make_program_absolute(companion)?;
-            machine.adapt_command(recipe, companion)?;
+            machine.adapt_command(companion);
         }
         Ok(Programs {
             command,

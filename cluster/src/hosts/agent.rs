@@ -226,7 +226,7 @@ impl Agent {
                     | Call::Listening(_)
                     | Call::Leave
                     | Call::Heal
-                    | Call::Examine { .. }
+                    | Call::Examine {}
                     | Call::Device(_)
                     | Call::Start { command: None, .. }
             ) {
@@ -248,7 +248,7 @@ impl Agent {
         match call {
             Call::Ping => return Ok(Answer::Time(self.now_ns())),
             Call::Join(host) => self.join(host)?,
-            Call::Examine { argv } => return Ok(Answer::Abilities(self.examine(argv.as_deref()))),
+            Call::Examine {} => return Ok(Answer::Abilities(self.examine())),
             Call::Write {
                 path,
                 content,
@@ -379,7 +379,7 @@ impl Agent {
             .map_err(|_| failure!("the host has joined a run already"))
     }
 
-    fn examine(&self, argv: Option<&[String]>) -> Vec<Ability> {
+    fn examine(&self) -> Vec<Ability> {
         let ability = |kind, result: Result<String, Error>| Ability {
             kind,
             result: result.map_err(|error| error.to_string()),
@@ -391,7 +391,7 @@ impl Agent {
             ability(AbilityKind::Packets, packets),
             ability(AbilityKind::Delay, delay),
             ability(AbilityKind::Disk, self.devices.examine_disk()),
-            ability(AbilityKind::Clock, self.devices.examine_clock(argv)),
+            ability(AbilityKind::Clock, self.devices.examine_clock()),
         ];
         let Some(service) = &host.service else {
             return abilities;
@@ -466,7 +466,7 @@ impl Agent {
         mut command: CommandLine,
         companion: Option<&str>,
     ) -> Result<Answer, Error> {
-        let tracing = self.devices.add_clock(&mut command, companion.is_none())?;
+        let tracing = self.devices.add_clock(&mut command);
         let host = self.host()?;
         let reaper = reaper::get().expect("it was started first");
         if self.temporary.get().is_none() {

@@ -59,8 +59,6 @@ pub struct HostSpec {
 struct File {
     transport: Option<String>,
     program: Option<String>,
-    /// `folder` is the deprecated name of this key.
-    #[serde(alias = "folder")]
     directory: Option<String>,
     attach: Option<Attach>,
     #[serde(default)]

@@ -43,10 +43,7 @@ pub enum Call {
     /// Configures the host's role in this run. Must precede all calls below.
     Join(Membership),
     /// Reports which faults the host supports. Changes nothing.
-    Examine {
-        /// The node's command, if its program is installed on the host.
-        argv: Option<Vec<String>>,
-    },
+    Examine {},
     /// Writes or appends to a file in the run's directory.
     Write {
         /// Relative to the run's directory.
@@ -209,7 +206,6 @@ impl PacketFault {
 
 /// The first line that the agent sends.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-#[serde(try_from = "GreetingLine", into = "GreetingLine")]
 pub struct Greeting {
     /// The agent's version, which must equal the harness's version.
     pub version: String,
@@ -219,45 +215,6 @@ pub struct Greeting {
     pub directory: String,
     /// Absolute path of the agent's executable.
     pub program: String,
-}
-
-/// The JSON of a [`Greeting`]. Earlier builds of this version know only one of the names `directory` and
-/// `folder`, so the agent sends both, and the harness accepts either.
-#[derive(Serialize, Deserialize)]
-struct GreetingLine {
-    version: String,
-    machine: String,
-    directory: Option<String>,
-    folder: Option<String>,
-    program: String,
-}
-
-impl From<Greeting> for GreetingLine {
-    fn from(greeting: Greeting) -> GreetingLine {
-        GreetingLine {
-            version: greeting.version,
-            machine: greeting.machine,
-            directory: Some(greeting.directory.clone()),
-            folder: Some(greeting.directory),
-            program: greeting.program,
-        }
-    }
-}
-
-impl TryFrom<GreetingLine> for Greeting {
-    type Error = &'static str;
-
-    fn try_from(line: GreetingLine) -> Result<Greeting, Self::Error> {
-        Ok(Greeting {
-            version: line.version,
-            machine: line.machine,
-            directory: line
-                .directory
-                .or(line.folder)
-                .ok_or("missing field `directory`")?,
-            program: line.program,
-        })
-    }
 }
 
 /// A message from the agent.
@@ -410,27 +367,4 @@ pub fn to_line(document: &impl Serialize) -> Vec<u8> {
     let mut line = serde_json::to_vec(document).expect("these types are plain JSON");
     line.push(b'\n');
     line
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn a_greeting_is_read_with_either_name_of_the_directory_and_written_with_both() {
-        let both =
-            json!({"version": "1", "machine": "m", "program": "/p", "directory": "/d", "folder": "/d"});
-        let without = |names: &[&str]| {
-            let mut line = both.clone();
-            line.as_object_mut()
-                .unwrap()
-                .retain(|name, _| !names.contains(&name.as_str()));
-            serde_json::from_value::<Greeting>(line)
-        };
-        for names in [&[][..], &["folder"], &["directory"]] {
-            assert_eq!(json!(without(names).unwrap()), both);
-        }
-        assert!(without(&["folder", "directory"]).is_err());
-    }
 }

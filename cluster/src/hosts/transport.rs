@@ -144,10 +144,8 @@ fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> Strin
         None => "\"/var/tmp/harness-$(id -u)\"".to_owned(),
     };
     let find = match &list.program {
-        // Earlier builds of this version have the same protocol, but call the option --folder.
         Some(program) => format!(
-            "p={}\n[ -x \"$p\" ] || fail \"there is no program $p; omit the key program to copy this one\"\n\
-             case $(\"$p\" agent --help </dev/null 2>&1) in *--folder*) o=--folder ;; esac",
+            "p={}\n[ -x \"$p\" ] || fail \"there is no program $p; omit the key program to copy this one\"",
             shell_quote(program)
         ),
         None => format!(
@@ -165,12 +163,12 @@ fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> Strin
         "harness() {{\n\
          fail() {{ echo \"{MARK}error $1\"; exit 1; }}\n\
          umask 077\n\
-         d={directory} o=--directory\n\
+         d={directory}\n\
          mkdir -p \"$d\" && [ -O \"$d\" ] && ! [ -L \"$d\" ] || fail \"the directory $d cannot be used; name \
          another one with the key directory\"\n\
          {find}\n\
          echo '{MARK}ready'\n\
-         exec \"$p\" agent $o \"$d\"{devices}\n\
+         exec \"$p\" agent --directory \"$d\"{devices}\n\
          }}; harness\n"
     )
 }
@@ -256,28 +254,6 @@ impl HostOutput {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_installed_program_gets_the_option_that_its_help_names() {
-        let directory = tempfile::tempdir().unwrap();
-        // The shell is the program, and runs the file `agent`. An executable that this process has just written
-        // could still be open in the child process of another test.
-        let list = HostList {
-            program: Some("/bin/sh".to_owned()),
-            directory: Some(directory.path().display().to_string()),
-            ..HostList::of_names(["db1"].into_iter()).unwrap()
-        };
-        for option in ["--folder", "--directory"] {
-            let agent = format!("if [ $1 = --help ]; then echo {option}; else echo $1; fi");
-            std::fs::write(directory.path().join("agent"), agent).unwrap();
-            let mut shell = Command::new("sh");
-            shell
-                .current_dir(&directory)
-                .args(["-c", &script(&list, "", 0, false)]);
-            let output = String::from_utf8(shell.output().unwrap().stdout).unwrap();
-            assert_eq!(output, format!("{MARK}ready\n{option}\n"));
-        }
-    }
 
     #[test]
     fn the_script_is_valid_shell_without_backticks() {

@@ -4,7 +4,6 @@
 mod files;
 
 use super::devices::Devices;
-use super::local::LocalCapabilities;
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
 use crate::clock::Clock;
 use crate::error::{Context, Error};
@@ -128,10 +127,6 @@ impl Machine for Container {
             .map_err(Error::directory(data))
     }
 
-    fn adapt_command(&self, recipe: &NodeRecipe, command: &mut CommandLine) -> Result<(), Error> {
-        self.devices.adapt_command(command, Some(&image(recipe).root))
-    }
-
     fn install(
         &mut self,
         recipe: &NodeRecipe,
@@ -205,15 +200,4 @@ fn image(recipe: &NodeRecipe) -> &Image {
         .image
         .as_deref()
         .expect("all versions of a system run in images, or none does")
-}
-
-/// The capabilities of this machine for commands in an image.
-pub fn capabilities(image: &Image, commands: Vec<CommandLine>) -> LocalCapabilities {
-    let root = image.root.clone();
-    LocalCapabilities::with_check(move |mechanism| {
-        commands.iter().try_for_each(|command| {
-            let path = command.env.get("PATH").map_or("", String::as_str);
-            mechanism.check_program(&command.argv, path.as_ref(), Some(&root))
-        })
-    })
 }

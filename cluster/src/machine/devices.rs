@@ -2,14 +2,13 @@
 
 use super::MachineSpec;
 use crate::clock::virtual_time::NodeTime;
-use crate::clock::{Clock, ClockReading, ClockScope, Mechanism, ResumedClock, is_exempt};
+use crate::clock::{Clock, ClockReading, ClockScope, Redirection, ResumedClock, is_exempt};
 use crate::error::Error;
 use crate::kernel::trace::Tracing;
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::Namespaces;
 use crate::threads::lock;
 use crate::tracer::{Tracer, Translation};
-use descriptor::CommandLine;
 use disk::{
     Aim, Breakpoint, Disk, DiskFaultCounters, DiskFaultId, DiskStep, LossPolicy, Lost, Progress, Side,
 };
@@ -172,7 +171,7 @@ impl Devices {
     /// Mounts the disk over the node's data directory, and creates the clock.
     pub fn new(
         spec: &MachineSpec<'_>,
-        clocks: Option<(Arc<Mechanism>, ClockScope)>,
+        clocks: Option<(Arc<Redirection>, ClockScope)>,
     ) -> Result<Devices, Error> {
         if spec.disk.is_some() {
             // Each thread of each mount has a buffer of 16 MB, and uses little of it. Memory from the kernel costs
@@ -182,7 +181,7 @@ impl Devices {
         let mount = |disk| Disk::mount(&spec.data(), &spec.dir.join("removed"), disk);
         let disk = spec.disk.map(mount).transpose()?;
         let in_image = spec.recipe.image.is_some();
-        let clock = clocks.map(|(mechanism, scope)| Clock::new(spec.node, &mechanism, scope, in_image));
+        let clock = clocks.map(|(redirection, scope)| Clock::new(spec.node, &redirection, scope, in_image));
         let clock = clock.transpose()?;
         let translation = Some(Translation::in_sandbox(spec.node))
             .filter(|it| it.is_needed() && crate::probe::tracer().ok.is_ok());
@@ -194,12 +193,6 @@ impl Devices {
         })
     }
 
-    /// Sets up a command to use the node's clock. `image` is the root file system of its container image.
-    pub fn adapt_command(&self, command: &mut CommandLine, image: Option<&Path>) -> Result<(), Error> {
-        let clock = self.clock.as_ref();
-        clock.map_or(Ok(()), |clock| clock.adapt_command(command, image))
-    }
-
     /// Starts a process in the node's namespaces, with the node's clock.
     pub fn spawn(
         &self,
@@ -208,9 +201,6 @@ impl Devices {
         temporary: Option<&Path>,
         on_exit: OnExit,
     ) -> io::Result<Process> {
-        if let (Some(clock), None) = (&self.clock, spec.companion) {
-            clock.prepare_start(&namespaces.shared_memory())?;
-        }
         let tracing = self.tracing(spec, Some(&namespaces.shared_memory()))?;
         Process::start(
             spec,

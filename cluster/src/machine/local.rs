@@ -11,8 +11,7 @@ pub use unsandboxed::Unsandboxed;
 use super::devices::Devices;
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
 use crate::capabilities::{Capabilities, Need};
-use crate::clock::Mechanism;
-use crate::error::{Context, Error, Missing, failure};
+use crate::error::{Context, Error, failure};
 use crate::files::{clear_dir, write_durably};
 use crate::kernel::UserMaps;
 use crate::probe::{self, Capability};
@@ -87,8 +86,10 @@ impl Machine for Local {
         clear_data(&self.paths)
     }
 
-    fn adapt_command(&self, _: &NodeRecipe, command: &mut CommandLine) -> Result<(), Error> {
-        self.devices.adapt_command(command, None)
+    fn adapt_command(&self, command: &mut CommandLine) {
+        if let Some(clock) = &self.devices.clock {
+            clock.adapt_command(command);
+        }
     }
 
     fn install(
@@ -231,48 +232,19 @@ fn maps_of_user(name: &str) -> Result<UserMaps, Error> {
     })
 }
 
-/// Checks that a mechanism for clock faults reaches the programs of the nodes.
-type ProgramCheck = dyn Fn(&Mechanism) -> Result<(), Missing>;
-
 /// The capabilities of this machine. Each is probed when it is first needed, which must be before the process
 /// starts a thread or enters the sandbox.
+#[derive(Default)]
 pub struct LocalCapabilities {
-    check_programs: Box<ProgramCheck>,
     disk: OnceCell<Option<String>>,
     clock: OnceCell<Option<String>>,
-}
-
-impl LocalCapabilities {
-    pub fn new(commands: Vec<CommandLine>) -> LocalCapabilities {
-        LocalCapabilities::with_check(move |mechanism| {
-            let path = std::env::var_os("PATH").unwrap_or_default();
-            // Skip commands that set `PATH`, because the check uses the harness's `PATH`.
-            let mut commands = commands
-                .iter()
-                .filter(|command| !command.env.contains_key("PATH"));
-            commands.try_for_each(|command| mechanism.check_program(&command.argv, &path, None))
-        })
-    }
-
-    pub(super) fn with_check(
-        check_programs: impl Fn(&Mechanism) -> Result<(), Missing> + 'static,
-    ) -> LocalCapabilities {
-        LocalCapabilities {
-            check_programs: Box::new(check_programs),
-            disk: OnceCell::new(),
-            clock: OnceCell::new(),
-        }
-    }
 }
 
 impl Capabilities for LocalCapabilities {
     fn obstacle(&self, need: Need) -> Option<String> {
         match need {
             Need::Disk => self.disk.get_or_init(|| obstacle(probe::disks())).clone(),
-            Need::Clock => self
-                .clock
-                .get_or_init(|| obstacle(probe::clocks_for(&self.check_programs)))
-                .clone(),
+            Need::Clock => self.clock.get_or_init(|| obstacle(probe::clocks())).clone(),
             Need::VirtualTime => obstacle(Ok(probe::tracer())),
             _ => None,
         }

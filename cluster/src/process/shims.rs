@@ -15,7 +15,6 @@ use descriptor::CommandLine;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read};
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use trial::Launch;
 
@@ -173,13 +172,7 @@ fn find_program(word: &str, command: &CommandLine, dir: &Path) -> Option<PathBuf
         .get("PATH")
         .map(Into::into)
         .or_else(|| std::env::var_os("PATH"))?;
-    let is_program = |file: &PathBuf| {
-        file.metadata()
-            .is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
-    };
-    std::env::split_paths(&path)
-        .map(|it| dir.join(it).join(word))
-        .find(is_program)
+    which::which_in(word, Some(path), dir).ok()
 }
 
 /// The interpreter of a script, and its argument if it has one.

@@ -11,7 +11,6 @@ use std::sync::OnceLock;
 
 /// Why the sandbox could not be entered, or the reaper could not be started.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum SandboxError {
     /// The process has more than its main thread.
     #[error("cannot enter the sandbox with {threads} threads running; enter it first thing in main")]

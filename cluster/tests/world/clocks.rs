@@ -17,7 +17,7 @@ tests![
     a_node_that_never_reads_its_clock_is_detected,
     timers_keep_working_under_every_clock_fault,
     a_node_restarts_after_being_killed_during_startup,
-    without_clocks_nothing_is_preloaded_or_traced,
+    without_clocks_nothing_is_traced,
 ];
 
 pub const HOUR_MS: i64 = 3_600_000;
@@ -199,8 +199,7 @@ fn timers_keep_working_under_every_clock_fault() {
             };
             let before = monotonic().await;
             let waited: u128 = get(&cluster, "n1", "/tokio").await.unwrap().parse().unwrap();
-            // With libfaketime, timers follow the clock's rate: at double speed the 50 ms take 25 ms.
-            assert!(waited >= 25_000_000, "{fault:?} {waited}");
+            assert!(waited >= 50_000_000, "{fault:?} {waited}");
             let gone = monotonic().await - before;
             assert!(
                 (waited..60_000_000_000).contains(&gone),
@@ -220,7 +219,7 @@ fn a_node_restarts_after_being_killed_during_startup() {
         cluster.stop_all().await;
         let mut in_the_middle = 0;
         for _ in 0..20 {
-            // Kill the node during its start, when it may be half traced, or libfaketime may hold its lock.
+            // Kill the node during its start, when it may be half traced.
             let (started, ()) = tokio::join!(cluster.start("n1"), async {
                 while cluster.state("n1") == NodeState::Down {
                     tokio::task::yield_now().await;
@@ -238,16 +237,13 @@ fn a_node_restarts_after_being_killed_during_startup() {
     });
 }
 
-fn without_clocks_nothing_is_preloaded_or_traced() {
+fn without_clocks_nothing_is_traced() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         assert!(cluster.clock("n1").is_err());
         cluster.start("n1").await.unwrap();
         let reported = get(&cluster, "n1", "/surroundings").await.unwrap();
-        assert!(
-            !reported.contains("LD_PRELOAD") && !reported.contains("HARNESS_CLOCK"),
-            "{reported}"
-        );
+        assert!(!reported.contains("HARNESS_CLOCK"), "{reported}");
         std::fs::write(dir.join("nodes/n1/script"), "grep TracerPid /proc/self/status").unwrap();
         assert_eq!(get(&cluster, "n1", "/sh").await.unwrap(), "TracerPid:\t0\n");
         cluster.stop_all().await;

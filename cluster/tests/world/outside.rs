@@ -19,7 +19,7 @@ tests![
     nodes_blocked_on_their_disks_die_with_the_harness: [FUSE],
     a_process_with_threads_cannot_enter,
     the_probe_finds_all_sandbox_capabilities: [FUSE],
-    clock_faults_are_probed_separately: [FAKETIME],
+    clock_faults_are_probed_separately,
     an_inaccessible_tun_device_is_reported_with_a_remedy: [ROOT_USER],
     an_inaccessible_fuse_device_disables_only_disks: [FUSE, ROOT_USER],
     the_tests_also_pass_for_an_unprivileged_user: [FUSE, ROOT_USER],
@@ -181,19 +181,13 @@ fn clock_faults_are_probed_separately() {
     let there = text(&sandbox_helper(&["clocks"]).output().unwrap());
     assert!(there.starts_with("yes clock faults: through the vDSO"), "{there}");
     let mut elsewhere = sandbox_helper(&["clocks"]);
-    elsewhere.env("HARNESS_LIBFAKETIME", "/no/such/library.so");
+    // The trial of the tracer runs `date`.
+    elsewhere.env("PATH", "/nowhere");
     let reported = text(&elsewhere.output().unwrap());
     assert!(
-        reported.starts_with("no clock faults: /no/such/library.so cannot be preloaded: No such file"),
+        reported.starts_with("no clock faults: cannot trace a program: date"),
         "{reported}"
     );
-    // A library that can be preloaded and does nothing to clocks.
-    let libc = std::fs::read_to_string("/proc/self/maps").unwrap();
-    let libc = libc.split_whitespace().find(|word| word.ends_with("/libc.so.6"));
-    let mut harmless = sandbox_helper(&["clocks"]);
-    harmless.env("HARNESS_LIBFAKETIME", libc.unwrap());
-    let reported = text(&harmless.output().unwrap());
-    assert!(reported.contains("is unsuitable for clock faults"), "{reported}");
 }
 
 /// Runs this program as user 65534, in a private mount namespace where /dev/net/tun and /dev/fuse have the

@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// Interprets the results of a history with proposals, unless the user has chosen another model.
 pub fn interpret(path: &Path, imported: &mut Imported, requested: &CheckSettings) -> Result<()> {
-    let model = Model::Decree.any();
+    let model = Model::Decree;
     let has_proposals = imported.is_log || imported.history.function("propose").is_some();
     if !has_proposals || requested.model().is_some_and(|it| it != model) {
         return Ok(());

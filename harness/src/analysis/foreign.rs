@@ -109,7 +109,7 @@ fn check_foreign(
 fn read_for_model(path: &Path, import: &Import, settings: &CheckSettings) -> Result<Imported> {
     let mut import = import.clone();
     import.has_own_model = settings.model().is_some_and(model_program::is_custom);
-    import.is_for_decree = settings.model() == Some(Model::Decree.any());
+    import.is_for_decree = settings.model() == Some(Model::Decree);
     let imported = read_history(path, &import)?;
     let has_proposals = settings.model().is_none() && imported.history.function("propose").is_some();
     if import.reads_may_lag && !import.is_for_decree && !has_proposals {

@@ -4,13 +4,13 @@ use super::odd_responses::place;
 use crate::analysis::{CheckSettings, RunAnalysis};
 use crate::model_program;
 use anyhow::{Result, bail};
-use checker::{AnyAnalysis, AnyModel, Capability, Model, Settings, ShrinkBudget, Verdict};
+use checker::{Analysis, Capability, Model, Settings, ShrinkBudget, Verdict};
 use history::{History, Operation, Outcome, SourceLines, functions};
 use isolation::ReadError;
 use results::text::{command, visible};
 
 /// The requested model, or else the model of the history.
-pub fn choose(requested: &CheckSettings, history: &History, lines: &SourceLines) -> Result<AnyModel> {
+pub fn choose(requested: &CheckSettings, history: &History, lines: &SourceLines) -> Result<Model> {
     let model = match requested.model() {
         Some(model) => model,
         None => model_of_history(history)?,
@@ -23,7 +23,7 @@ pub fn choose(requested: &CheckSettings, history: &History, lines: &SourceLines)
 }
 
 /// The model in the header, or without a header the only model that supports all operations of the history.
-fn model_of_history(history: &History) -> Result<AnyModel> {
+fn model_of_history(history: &History) -> Result<Model> {
     if let Some(header) = &history.header {
         if model_program::is_custom_name(&header.model) {
             bail!(
@@ -33,11 +33,11 @@ fn model_of_history(history: &History) -> Result<AnyModel> {
         }
         return crate::plan::config::parse_model(&header.model).map_err(anyhow::Error::msg);
     }
-    let candidates = AnyModel::fitting(history);
+    let candidates = Model::fitting(history);
     match candidates.as_slice() {
         [model] => Ok(*model),
         // Every model accepts an empty history.
-        _ if history.operations.is_empty() => Ok(Model::Decree.any()),
+        _ if history.operations.is_empty() => Ok(Model::Decree),
         [] => bail!(
             "no model has all operations of this history ({}); `harness list models` lists the operations of \
              each model, and --map THEIRS=OURS renames them{}",
@@ -72,7 +72,7 @@ fn skip_advice(history: &History) -> String {
 
 /// Rejects the violation of an inferred model, if an eventually consistent model with the same operations has none.
 /// The operations do not show which of the two the system promises.
-pub fn refuse_guess(history: &History, analysis: &AnyAnalysis, settings: &Settings) -> Result<()> {
+pub fn refuse_guess(history: &History, analysis: &Analysis, settings: &Settings) -> Result<()> {
     let guess = analysis.model;
     if analysis.verdict != Verdict::Invalid || history.header.is_some() || guess.has(Capability::Eventual) {
         return Ok(());
@@ -83,8 +83,10 @@ pub fn refuse_guess(history: &History, analysis: &AnyAnalysis, settings: &Settin
         .limits
         .time
         .map(|time| time.saturating_sub(analysis.stats.took));
-    let mut others = AnyModel::all().filter(|it| it.has(Capability::Eventual) && it.noun() == guess.noun());
-    let has_no_violation = |model: &AnyModel| {
+    let mut others = Model::ALL
+        .into_iter()
+        .filter(|it| it.has(Capability::Eventual) && it.noun() == guess.noun());
+    let has_no_violation = |model: &Model| {
         model
             .check(history, &settings)
             .is_ok_and(|it| it.verdict != Verdict::Invalid)
@@ -102,9 +104,9 @@ pub fn refuse_guess(history: &History, analysis: &AnyAnalysis, settings: &Settin
 }
 
 /// Rejects a violation of a plain register whose reads return versions, which no client wrote.
-pub fn refuse_versions(history: &History, analysis: &AnyAnalysis) -> Result<()> {
+pub fn refuse_versions(history: &History, analysis: &Analysis) -> Result<()> {
     let is_violated = analysis.model == Model::CasRegister && analysis.verdict == Verdict::Invalid;
-    if is_violated && history.header.is_none() && AnyModel::fitting(history) == [Model::VersionedRegister] {
+    if is_violated && history.header.is_none() && Model::fitting(history) == [Model::VersionedRegister] {
         bail!(
             "the results have versions, which the model cas-register takes for a part of the value; use --model \
              versioned-register, or ignore the versions of records with --map output.version=none"
@@ -130,7 +132,7 @@ pub fn refuse_undeclared_overdraft(run: &RunAnalysis) -> Result<()> {
 }
 
 /// A remark if the model ignores the subscriptions of a history.
-pub fn unchecked_subscriptions(history: &History, model: AnyModel) -> Option<String> {
+pub fn unchecked_subscriptions(history: &History, model: Model) -> Option<String> {
     (!model.has(Capability::Subscriptions) && !history.subscriptions.is_empty()).then(|| {
         format!(
             "The model {} does not check subscriptions; --model watch does.",
@@ -171,7 +173,7 @@ pub fn with_source_lines(mut error: ReadError, history: &History, lines: &Source
 }
 
 /// Adjusts a model to the operations of the history and to `--isolation`.
-fn with_isolation(model: AnyModel, settings: &CheckSettings, history: &History) -> Result<AnyModel> {
+fn with_isolation(model: Model, settings: &CheckSettings, history: &History) -> Result<Model> {
     let model = model.for_history(history);
     let model = match settings.model {
         Some(_) => model,

@@ -4,7 +4,7 @@
 //! In files from other tools, many malformed responses more likely mean that the file was misread, which is
 //! an error. Current runs record these outcomes as unknown themselves, but runs of earlier versions did not.
 
-use checker::{AnyModel, MalformedResponse, Settings};
+use checker::{MalformedResponse, Model, Settings};
 use history::{History, SourceLines};
 use results::text::count;
 
@@ -16,7 +16,7 @@ const LINES_MAX: usize = 5;
 pub fn mark_unknown(
     history: &mut History,
     source: &SourceLines,
-    model: AnyModel,
+    model: Model,
     settings: &Settings,
 ) -> Option<String> {
     // If the history has other problems too, the caller reports the original error.
@@ -50,7 +50,7 @@ pub fn mark_unknown(
 }
 
 /// A remark about updates of a run that returned results which the model does not check.
-pub fn unchecked(history: &History, model: AnyModel) -> Option<String> {
+pub fn unchecked(history: &History, model: Model) -> Option<String> {
     let functions = model.unchecked_results(history);
     (!functions.is_empty()).then(|| {
         format!(
@@ -99,15 +99,15 @@ mod tests {
     #[test]
     fn one_malformed_response_among_many_becomes_unknown_and_is_reported_by_line() {
         let mut few = history(9, "");
-        assert_eq!(AnyModel::fitting(&few), [Model::Set]);
+        assert_eq!(Model::fitting(&few), [Model::Set]);
         let settings = Settings::default();
-        let remark = mark_unknown(&mut few, &SourceLines::default(), Model::Set.any(), &settings).unwrap();
+        let remark = mark_unknown(&mut few, &SourceLines::default(), Model::Set, &settings).unwrap();
         let start =
             "1 response does not fit the model, so its outcome counts as unknown (line 4): a read of a set";
         assert!(remark.starts_with(start), "{remark}");
-        assert_eq!(settings.check(&few, Model::Set).unwrap().verdict, Verdict::Valid);
+        assert_eq!(Model::Set.check(&few, &settings).unwrap().verdict, Verdict::Valid);
         assert_eq!(
-            mark_unknown(&mut few, &SourceLines::default(), Model::Set.any(), &settings),
+            mark_unknown(&mut few, &SourceLines::default(), Model::Set, &settings),
             None
         );
     }
@@ -120,16 +120,16 @@ mod tests {
             mark_unknown(
                 &mut history(8, ""),
                 &SourceLines::default(),
-                Model::Set.any(),
+                Model::Set,
                 &settings
             ),
             None
         );
-        assert!(AnyModel::fitting(&history(8, "")).is_empty());
+        assert!(Model::fitting(&history(8, "")).is_empty());
         let remark = mark_unknown(
             &mut history(0, &format!("{header}\n")),
             &SourceLines::default(),
-            Model::Set.any(),
+            Model::Set,
             &settings,
         );
         assert!(remark.unwrap().contains("(line 5)"));

@@ -3,7 +3,7 @@
 use super::RunAnalysis;
 use crate::model_program;
 use anyhow::{Context, Result};
-use checker::{AnyAnalysis, Capability, Consistency, Verdict};
+use checker::{Analysis, Capability, Consistency, Verdict};
 use evidence::coverage::Coverage;
 use history::{Cause, Event, EventType, History};
 use results::{Results, RunDir, Store};
@@ -159,7 +159,7 @@ pub fn write_report_without_verdict(results: &Results, history: &History, direct
 fn write_page(
     results: &Results,
     history: &History,
-    analysis: Option<&AnyAnalysis>,
+    analysis: Option<&Analysis>,
     coverage: &Coverage,
     directory: &RunDir,
 ) -> Result<()> {

@@ -3,7 +3,7 @@
 use crate::plan::config::{CHECKER_MEMORY, CHECKER_TIMEOUT, NamedModel, RunConfig};
 use crate::plan::config::{check_consistency, parse_consistency, parse_isolation};
 use anyhow::{Context, Result, bail};
-use checker::{Algorithm, AnyModel, Capability, Consistency, Limits, ShrinkBudget};
+use checker::{Algorithm, Capability, Consistency, Limits, Model, ShrinkBudget};
 use evidence::Strictness;
 use history::{History, Promises};
 use serde_json::{Map, Value};
@@ -81,26 +81,27 @@ impl CheckSettings {
         }
     }
 
-    pub fn model(&self) -> Option<AnyModel> {
+    pub fn model(&self) -> Option<Model> {
         self.model.map(|named| named.model)
     }
 
     /// The checker settings that do not depend on the history.
     pub fn checker(&self) -> checker::Settings {
-        let mut settings = checker::Settings::default();
-        settings.limits = Limits {
-            time: Some(self.timeout),
-            memory_bytes: Some(self.memory_bytes),
-        };
-        settings.shrink = self.shrink;
-        settings.is_brief = self.is_brief;
-        settings.algorithm = self.algorithm;
-        settings.promises = self.promises.clone();
-        settings
+        checker::Settings {
+            limits: Limits {
+                time: Some(self.timeout),
+                memory_bytes: Some(self.memory_bytes),
+            },
+            shrink: self.shrink,
+            is_brief: self.is_brief,
+            algorithm: self.algorithm,
+            promises: self.promises.clone(),
+            ..checker::Settings::default()
+        }
     }
 
     /// The checker settings for a history. Options take precedence over its header.
-    pub fn for_history(&self, history: &History, model: AnyModel) -> Result<checker::Settings> {
+    pub fn for_history(&self, history: &History, model: Model) -> Result<checker::Settings> {
         let settings = self.checker();
         check_promises(&settings.promises, model)?;
         if let (None, Some(name)) = (self.isolation, &history.promises.isolation) {
@@ -137,7 +138,7 @@ pub(super) fn stored_consistency(history: &History) -> Result<Consistency> {
 }
 
 /// The requested consistency model, or else the run's. It has to apply to the model.
-fn consistency(requested: &CheckSettings, history: &History, model: AnyModel) -> Result<Consistency> {
+fn consistency(requested: &CheckSettings, history: &History, model: Model) -> Result<Consistency> {
     let consistency = requested
         .consistency
         .map_or_else(|| stored_consistency(history), Ok)?;
@@ -150,7 +151,7 @@ fn consistency(requested: &CheckSettings, history: &History, model: AnyModel) ->
 }
 
 /// Rejects promises that do not apply to the model.
-fn check_promises(promises: &Promises, model: AnyModel) -> Result<()> {
+fn check_promises(promises: &Promises, model: Model) -> Result<()> {
     let name = model.name();
     if (promises.redelivery.is_some() || promises.order.is_some()) && !model.has(Capability::DeliveryPromises)
     {

@@ -3,7 +3,7 @@
 use super::{CheckSettings, RunAnalysis, model_choice, odd_responses};
 use crate::model_program;
 use anyhow::{Context, Result, bail};
-use checker::{Analysis, AnyAnalysis, AnyCheckError, AnyModel, CheckError, ShrinkBudget, Verdict, Watch};
+use checker::{Analysis, CheckError, Model, ShrinkBudget, Verdict, Watch};
 use evidence::coverage::Coverage;
 use evidence::{Strictness, Writer};
 use history::{History, Imported, SourceLines};
@@ -87,8 +87,8 @@ pub fn check(
 /// the limits of the verdict.
 fn review(
     history: &History,
-    model: AnyModel,
-    analysis: &AnyAnalysis,
+    model: Model,
+    analysis: &Analysis,
     settings: &checker::Settings,
 ) -> Result<Vec<String>> {
     let mut remarks = Vec::from_iter(odd_responses::unchecked(history, model));
@@ -119,10 +119,7 @@ fn strictness(requested: &CheckSettings, info: Option<&RunInfo>, history: &Histo
 }
 
 /// Adds a fix or a location to an error of the checker.
-fn explain_check_error(history: &History, lines: &SourceLines, error: AnyCheckError) -> anyhow::Error {
-    let AnyCheckError::Check(error) = error else {
-        return error.into();
-    };
+fn explain_check_error(history: &History, lines: &SourceLines, error: CheckError) -> anyhow::Error {
     match &error {
         CheckError::UnknownFunction { f, .. } => {
             let f = results::text::visible(f, 40);
@@ -146,8 +143,8 @@ fn explain_check_error(history: &History, lines: &SourceLines, error: AnyCheckEr
 /// order is right. Returns a remark if the time limit prevented that comparison.
 fn refuse_ambiguous_order(
     history: &History,
-    model: AnyModel,
-    analysis: &AnyAnalysis,
+    model: Model,
+    analysis: &Analysis,
     mut settings: checker::Settings,
 ) -> Result<Option<String>> {
     let (Some(first), None) = (history.backwards.first(), &history.header) else {

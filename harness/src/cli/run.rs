@@ -113,7 +113,7 @@ pub struct RunArgs {
 
     /// Leave the nodes running after the verdict, without faults, until Ctrl-C; prints their
     /// addresses
-    #[arg(long, alias = "leave-running", help_heading = "Cluster")]
+    #[arg(long, help_heading = "Cluster")]
     pub leave_db_running: bool,
 
     /// Number of nodes: n1 to nN, with --maelstrom n0 to nN-1 [default: the nodes of the descriptor, or 5]

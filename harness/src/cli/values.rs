@@ -3,6 +3,7 @@
 use crate::plan::config::{Concurrency, Seed};
 pub use crate::process::resources::{JOBS_MAX, Jobs};
 use anyhow::{Result, anyhow, bail};
+use bytesize::ByteSize;
 use descriptor::suggest;
 use nemesis::Interval;
 use std::time::Duration;
@@ -159,27 +160,10 @@ pub fn parse_directory_name(text: &str) -> Result<String> {
 
 /// Parses an amount of memory and returns it in bytes: `512MiB`, `2GiB`, `1GB`, `1000000`.
 pub fn parse_size(text: &str) -> Result<usize> {
-    const UNITS: [(&str, u64); 6] = [
-        ("KiB", 1 << 10),
-        ("MiB", 1 << 20),
-        ("GiB", 1 << 30),
-        ("kB", 1000),
-        ("MB", 1_000_000),
-        ("GB", 1_000_000_000),
-    ];
     let refuse = || anyhow!("`{text}` is not an amount of memory; write 512MiB, 2GiB or a number of bytes");
-    let unit = UNITS
-        .iter()
-        .find_map(|(unit, bytes)| Some((text.strip_suffix(unit)?, *bytes)));
-    let (digits, bytes) = unit.unwrap_or((text, 1));
-    let size = digits
-        .trim()
-        .parse::<u64>()
-        .ok()
-        .and_then(|count| count.checked_mul(bytes));
-    let size = size
-        .and_then(|size| usize::try_from(size).ok())
-        .ok_or_else(refuse)?;
+    let ByteSize(size) = text.parse().map_err(|_| refuse())?;
+    // The parser saturates.
+    let size = isize::try_from(size).map_err(|_| refuse())?.unsigned_abs();
     if size == 0 {
         bail!("must be greater than zero");
     }
@@ -300,8 +284,9 @@ mod tests {
     fn sizes_and_ages_have_units() {
         assert_eq!(parse_size("2GiB").unwrap(), 2 << 30);
         assert_eq!(parse_size("1000000").unwrap(), 1_000_000);
+        assert_eq!(parse_size("1.5GiB").unwrap(), 3 << 29);
         assert_eq!(parse_size("3 MB").unwrap(), 3_000_000);
-        for bad in ["", "0", "GiB", "-1", "1TiB", "1.5GiB", "99999999999999GiB"] {
+        for bad in ["", "0", "GiB", "-1", "1XiB", "99999999999999GiB"] {
             assert!(parse_size(bad).is_err(), "{bad}");
         }
         assert_eq!(parse_age("30d").unwrap(), Duration::from_secs(30 * 86_400));

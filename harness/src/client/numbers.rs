@@ -3,16 +3,16 @@
 //! Most built-in workloads write only integers, so such a text can only mean the number. The history records the
 //! number, and the checker still finds a wrong one.
 
-use checker::{AnyModel, Model};
+use checker::Model;
 use descriptor::Encoding;
 use serde_json::Value;
 use std::sync::Once;
 
 /// Whether a text in a result of this model is never a value itself. Decrees may have texts as values, and
 /// `workload::decree` converts their results.
-pub(super) fn are_expected(model: AnyModel) -> bool {
+pub(super) fn are_expected(model: Model) -> bool {
     let with_texts = [Model::Decree, Model::UniqueIds, Model::Echo, Model::Kafka];
-    !with_texts.iter().any(|it| model == *it) && !crate::model_program::is_custom(model)
+    !with_texts.contains(&model) && !crate::model_program::is_custom(model)
 }
 
 /// Replaces each text that encodes an integer by that integer. Prints a note the first time.

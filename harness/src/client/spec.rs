@@ -3,7 +3,7 @@
 use super::protocol::text::Terminals;
 use super::{Backlog, DecreeResults, Framing, KeyShift, Resources, StepSignal};
 use crate::recorder::Recorder;
-use checker::AnyModel;
+use checker::Model;
 use cluster::{Access, Cluster};
 use descriptor::{Addresses, NodeInfo, Operations};
 use std::collections::HashMap;
@@ -33,7 +33,7 @@ pub struct ClientSpec {
     pub framing: Arc<Framing>,
     /// Shared counters for clients that run jobs under a lock.
     pub resources: Option<Arc<Resources>>,
-    pub model: AnyModel,
+    pub model: Model,
     /// Whether a result that does not fit the model is recorded. Otherwise its outcome is unknown.
     pub keeps_malformed_results: bool,
     /// The offset between the keys in the history and the keys in requests.

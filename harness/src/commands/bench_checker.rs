@@ -8,7 +8,7 @@ use crate::cli::{CheckerBenchFormat, CheckerBenchOptions, MeasuredCheckOptions};
 use crate::process::stop::Stop;
 use crate::process::{error_text, exit, parent_death};
 use anyhow::{Context, Result};
-use checker::{Limits, Options};
+use checker::{Limits, Settings};
 use std::process::ExitCode;
 
 pub fn bench_checker(options: &CheckerBenchOptions) -> Result<ExitCode> {
@@ -78,9 +78,9 @@ pub fn check_measured(options: &MeasuredCheckOptions) -> Result<ExitCode> {
         time: Some(options.checker_timeout),
         memory_bytes: Some(options.checker_memory),
     };
-    let check = Options {
+    let check = Settings {
         limits,
-        ..Options::default()
+        ..Settings::default()
     };
     let measured = if options.stream {
         measure::check_streamed(&options.file)?

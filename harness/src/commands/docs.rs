@@ -35,36 +35,18 @@ pages! {
     "internals/architecture" "internals/contributing" "internals/paxos" "internals/stepping" "internals/measurements"
 }
 
-/// Other names of pages: built-in systems that share a page, and pages of earlier releases.
-const ALIASES: [(&str, &str); 28] = [
+/// The systems that share a page, each with that page.
+const ALIASES: [(&str, &str); 10] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
     ("valkey-cluster", "redis"),
-    ("acceptance", "contributing"),
-    ("etcd-losses", "etcd"),
-    ("nats-2.9", "nats"),
-    ("nats-losses", "nats"),
-    ("paxos-speed", "paxos"),
-    ("scenarios", "schedules"),
-    ("registries", "images"),
-    ("compose", "images"),
-    ("kubernetes", "hosts"),
-    ("hunting", "ci"),
-    ("cargo-test", "own-history"),
-    ("roles", "descriptor"),
-    ("stopped-clocks", "steps"),
-    ("crash-points", "power-failures"),
-    ("queues-and-locks", "checking"),
     ("valkey", "redis"),
     ("patroni", "postgres"),
-    ("openraft-omnipaxos", "libraries"),
     ("openraft", "libraries"),
     ("omnipaxos", "libraries"),
     ("pysyncobj", "libraries"),
     ("rabbitmq", "rabbitmq-mosquitto"),
     ("mosquitto", "rabbitmq-mosquitto"),
-    ("scorecard", "measurements"),
-    ("checker-speed", "measurements"),
 ];
 
 /// The file name of a page without `.md`, which is unique in the manual.
@@ -72,7 +54,7 @@ fn name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path).trim_end_matches(".md")
 }
 
-/// Finds a page by its name, its path or an alias: `etcd`, `docs/systems/etcd.md`, `etcd-losses`.
+/// Finds a page by its name, its path or an alias: `etcd`, `docs/systems/etcd.md`, `valkey`.
 fn find(typed: &str) -> Option<(&'static str, &'static str)> {
     let alias = ALIASES.iter().find(|(alias, _)| *alias == name(typed));
     let wanted = alias.map_or(name(typed), |(_, page)| *page);
@@ -123,7 +105,6 @@ mod tests {
         for (alias, page) in ALIASES {
             assert!(find(alias).is_some() && find(alias) == find(page), "{alias}");
         }
-        assert_eq!(find("docs/systems/etcd-losses.md"), find("etcd"));
         assert_eq!(find("docs/faults.md"), find("reference/faults"));
     }
 

@@ -3,7 +3,7 @@
 use super::{json, print_text, refuse};
 use crate::cli::{ListFormat, ListOptions, Listing};
 use crate::plan::{systems, workload};
-use checker::AnyModel;
+use checker::Model;
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, Width, presets};
 use results::text::{columns, visible, wrap};
 use results::{RunFilter, RunRow, Store};
@@ -237,10 +237,10 @@ fn checks() -> List {
 }
 
 fn models() -> List {
-    let row = |model: AnyModel| vec![model.names().join(", "), model.about().to_owned()];
+    let row = |model: Model| vec![model.names().join(", "), model.about().to_owned()];
     List {
         columns: &[("model", "name"), ("operations", "description")],
-        rows: AnyModel::all().map(row).collect(),
+        rows: Model::ALL.into_iter().map(row).collect(),
     }
 }
 

@@ -7,7 +7,7 @@
 
 use crate::analysis::complete_settings;
 use crate::recorder::{Excerpt, Recorder};
-use checker::{AnyModel, Limits, Model, Options, Verdict};
+use checker::{Limits, Model, Settings, Verdict};
 use history::functions::is_read_only;
 use history::transaction::Action;
 use history::{Event, EventType};
@@ -24,7 +24,7 @@ const INPUTS_MAX: usize = 16;
 /// The operations on one object so far.
 #[derive(Clone, Debug)]
 pub struct Oracle {
-    model: AnyModel,
+    model: Model,
     excerpt: Excerpt,
 }
 
@@ -44,11 +44,11 @@ pub enum Expected {
 impl Oracle {
     /// Takes the operations on `key` from a recorder. `ignored` has the event numbers of the completions of operations
     /// to leave out.
-    pub fn new(recorder: &Recorder, model: AnyModel, key: u64, ignored: &[u64]) -> Oracle {
+    pub fn new(recorder: &Recorder, model: Model, key: u64, ignored: &[u64]) -> Oracle {
         let mut excerpt = recorder.excerpt(&[key]);
         // Without subscriptions, the keys of the watch workload are plain registers.
         let is_watch = model == Model::Watch;
-        let model = if is_watch { Model::CasRegister.any() } else { model };
+        let model = if is_watch { Model::CasRegister } else { model };
         let as_register = |mut event: Event| {
             if is_watch && event.f == "delete" {
                 "write".clone_into(&mut event.f);
@@ -84,16 +84,16 @@ impl Oracle {
             Ok(history) => history,
             Err(error) => return Some(error.to_string()),
         };
-        let options = Options {
+        let options = Settings {
             limits: Limits {
                 time: Some(CHECK_TIME_MAX),
                 ..Limits::default()
             },
             // Reports operations that failed although they should have succeeded.
             strict_fail: true,
-            ..Options::default()
+            ..Settings::default()
         };
-        let settings = complete_settings(options.into(), &history);
+        let settings = complete_settings(options, &history);
         match self.model.check(&history, &settings) {
             Ok(analysis) if analysis.verdict == Verdict::Invalid => {
                 let violation = analysis.violations.into_iter().next();
@@ -128,8 +128,8 @@ impl Oracle {
             return Expected::Unknown;
         };
         let returns_new_value = matches!(
-            (self.model.variant(), last.f.as_str()),
-            (Some(Model::UniqueIds), _) | (Some(Model::FencedLock), "acquire")
+            (self.model, last.f.as_str()),
+            (Model::UniqueIds, _) | (Model::FencedLock, "acquire")
         );
         if returns_new_value && self.accepts(EventType::Ok, json!(self.unused_number())) {
             return Expected::Described("a new value");
@@ -146,8 +146,8 @@ impl Oracle {
         if !results.is_empty() {
             Expected::Ok(results)
         } else if is_read_only(&last.f) {
-            Expected::Described(match self.model.variant() {
-                Some(Model::Bank) => "the balance of each account",
+            Expected::Described(match self.model {
+                Model::Bank => "the balance of each account",
                 _ => "another result",
             })
         } else if self.accepts(EventType::Fail, Value::Null) {
@@ -330,8 +330,8 @@ impl Oracle {
         let steps = transaction.as_array().map_or(&[][..], Vec::as_slice);
         let mut candidates = vec![transaction.clone()];
         for (index, step) in steps.iter().enumerate() {
-            let results = match (Action::of(step), self.model.variant()) {
-                (Some(Action::Read), Some(Model::ListAppend)) => self.lists(&step[1]),
+            let results = match (Action::of(step), self.model) {
+                (Some(Action::Read), Model::ListAppend) => self.lists(&step[1]),
                 (Some(Action::Read), _) => inputs.iter().chain([&Value::Null]).cloned().collect(),
                 _ => continue,
             };
@@ -410,9 +410,9 @@ mod tests {
         for (number, event) in (0..).zip(&mut events) {
             (event.index, event.time) = (number, number);
         }
-        let header = super::super::session::header("test", model.any(), &["n1".to_owned()], CHECK_TIME_MAX);
+        let header = super::super::session::header("test", model, &["n1".to_owned()], CHECK_TIME_MAX);
         Oracle {
-            model: model.any(),
+            model,
             excerpt: Excerpt::new(header, Default::default(), Default::default()).with_events(events),
         }
     }

@@ -2,7 +2,7 @@
 //! expected results are not listed here; see `oracle`.
 
 use crate::plan::workload::Kind;
-use checker::{AnyModel, Capability, Model};
+use checker::{Capability, Model};
 use serde_json::{Value, json};
 
 /// Distance between the keys that belong to one object, for transactions whose steps have keys. A
@@ -12,7 +12,7 @@ pub const KEY_DISTANCE: u64 = 500_000;
 /// Distance between the values of two uses of the same object.
 const VALUE_DISTANCE: u64 = 1_000;
 
-pub fn is_lock(model: AnyModel) -> bool {
+pub fn is_lock(model: Model) -> bool {
     model.has(Capability::Lock)
 }
 
@@ -41,12 +41,12 @@ impl DoctorStep {
 
     /// The same step for a system without keys, whose object has been used `uses` times before. The numbers
     /// differ from earlier uses, and `when` is dropped because the object is no longer in that state.
-    pub fn for_used_object(&self, model: AnyModel, uses: u64) -> DoctorStep {
+    pub fn for_used_object(&self, model: Model, uses: u64) -> DoctorStep {
         let mut argument = self.argument.clone();
-        let numbers: Vec<&mut Value> = match (model.variant(), &mut argument) {
+        let numbers: Vec<&mut Value> = match (model, &mut argument) {
             _ if uses == 0 || is_lock(model) => return self.clone(),
-            (Some(Model::Counter), _) => Vec::new(),
-            (Some(Model::MultiRegister), Value::Array(steps)) => {
+            (Model::Counter, _) => Vec::new(),
+            (Model::MultiRegister, Value::Array(steps)) => {
                 steps.iter_mut().map(|step| &mut step[2]).collect()
             }
             (_, Value::Array(values)) => values.iter_mut().collect(),
@@ -130,8 +130,8 @@ impl Script {
     /// The script for a workload, with the optional functions that the system `supports`.
     pub fn new(kind: &Kind, supports: &dyn Fn(&str) -> bool) -> Script {
         let has = |f: &str| kind.functions.contains(&f) || (kind.optional.contains(&f) && supports(f));
-        match kind.model.variant() {
-            Some(Model::Decree) => with_reads(
+        match kind.model {
+            Model::Decree => with_reads(
                 vec![
                     no_argument("read", "before anything was proposed"),
                     call("propose", json!(1)),
@@ -139,7 +139,7 @@ impl Script {
                 ],
                 call("propose", json!(1)),
             ),
-            Some(Model::CasRegister) => {
+            Model::CasRegister => {
                 let mut steps = vec![
                     no_argument("read", "before the first write"),
                     call("write", json!(1)),
@@ -152,11 +152,11 @@ impl Script {
                 }
                 with_reads(steps, call("write", json!(1)))
             }
-            Some(Model::MultiRegister) => transactions("read", "write", ["a", "b"].map(Value::from)),
-            Some(Model::ListAppend) => transactions("r", "append", [0, 1].map(Value::from)),
-            Some(Model::RwRegister) => transactions("r", "w", [0, 1].map(Value::from)),
-            Some(Model::Bank) => bank(),
-            Some(Model::Set) => {
+            Model::MultiRegister => transactions("read", "write", ["a", "b"].map(Value::from)),
+            Model::ListAppend => transactions("r", "append", [0, 1].map(Value::from)),
+            Model::RwRegister => transactions("r", "w", [0, 1].map(Value::from)),
+            Model::Bank => bank(),
+            Model::Set => {
                 let mut steps = vec![
                     no_argument("read", "before anything was added"),
                     call("add", json!(1)),
@@ -171,7 +171,7 @@ impl Script {
                 }
                 with_reads(steps, call("add", json!(1)))
             }
-            Some(Model::Append) => with_reads(
+            Model::Append => with_reads(
                 vec![
                     no_argument("read", "before anything was appended"),
                     call("append", json!(1)),
@@ -179,7 +179,7 @@ impl Script {
                 ],
                 call("append", json!(1)),
             ),
-            Some(Model::Counter) => with_reads(
+            Model::Counter => with_reads(
                 vec![
                     no_argument("read", "before anything was added"),
                     call("add", json!(1)),
@@ -187,7 +187,7 @@ impl Script {
                 ],
                 call("add", json!(1)),
             ),
-            Some(Model::Watch) => {
+            Model::Watch => {
                 let mut steps = vec![
                     no_argument("read", "before the first write"),
                     call("write", json!(1)),
@@ -200,8 +200,8 @@ impl Script {
                 }
                 with_reads(steps, call("write", json!(1)))
             }
-            Some(Model::OwnedMutex | Model::FencedLock) => lock(),
-            Some(Model::UniqueIds) => unique_ids(),
+            Model::OwnedMutex | Model::FencedLock => lock(),
+            Model::UniqueIds => unique_ids(),
             // The only other workloads are queues; a test checks the functions.
             _ => queue(),
         }

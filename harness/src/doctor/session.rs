@@ -267,8 +267,8 @@ impl Session {
         // On a node's stdin, a read without a value always fails.
         let read = workload.operations.text("read");
         let may_lag = workload.reads_may_lag || read.is_some_and(TextOperation::uses_node_stdin);
-        let script = match workload.kind.model.variant() {
-            Some(Model::Decree) if !has_read || may_lag => Script::of_proposals(has_read),
+        let script = match workload.kind.model {
+            Model::Decree if !has_read || may_lag => Script::of_proposals(has_read),
             _ if model_program::is_custom(workload.kind.model) => super::custom_script::script(workload.kind),
             _ if workload.is_write_only() => Script::of_writes(),
             _ => Script::new(workload.kind, &has_function),
@@ -511,12 +511,7 @@ impl Session {
     }
 }
 
-pub(super) fn header(
-    workload: &str,
-    model: checker::AnyModel,
-    nodes: &[String],
-    timeout: Duration,
-) -> Header {
+pub(super) fn header(workload: &str, model: checker::Model, nodes: &[String], timeout: Duration) -> Header {
     Header {
         schema: history::SCHEMA.to_owned(),
         run: "doctor".to_owned(),

@@ -42,7 +42,7 @@ impl Plan {
     /// # Errors
     /// If the user requested such a fault. The error names the missing capability and how to get it.
     pub fn fitted_to(self, site: &Site) -> Result<Plan> {
-        let capabilities = site.probe(&self.system.node, self.sample_commands()?)?;
+        let capabilities = site.probe()?;
         self.restricted_to(&*capabilities)
     }
 

@@ -130,18 +130,12 @@ fn environment(network: Backend) -> Environment {
             .join(" "),
         Err(_) => "unknown".to_owned(),
     };
-    // The first line is `MemTotal: 16316412 kB`.
-    let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
-    let total_kib = meminfo
-        .split_whitespace()
-        .nth(1)
-        .and_then(|kib| kib.parse::<u64>().ok());
     Environment {
         harness: env!("CARGO_PKG_VERSION").to_owned(),
         commit: option_env!("HARNESS_COMMIT").map(str::to_owned),
         os,
         cpus: std::thread::available_parallelism().map_or(1, std::num::NonZero::get),
-        memory_bytes: total_kib.unwrap_or(0) * 1024,
+        memory_bytes: nix::sys::sysinfo::sysinfo().map_or(0, |it| it.ram_total()),
         network: network.name().to_owned(),
         load_max: None,
         clock_error_ms: None,

@@ -43,8 +43,8 @@ impl Mix {
             },
         };
         let workload = chosen.kind.make_with(seed, &options);
-        let workload: Arc<dyn Workload> = match chosen.kind.model.variant() {
-            Some(Model::Decree) => Arc::new(Decrees {
+        let workload: Arc<dyn Workload> = match chosen.kind.model {
+            Model::Decree => Arc::new(Decrees {
                 usual: workload,
                 values: chosen.values.clone(),
                 has_read: chosen.operations.has("read"),

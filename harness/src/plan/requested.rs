@@ -87,8 +87,8 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
     let schedule = schedule::new(&config, &inputs)?;
 
     Ok(Plan {
-        subscribers: match chosen.kind.model.variant() {
-            Some(Model::Watch) => SUBSCRIBERS_PER_NODE * servers.len(),
+        subscribers: match chosen.kind.model {
+            Model::Watch => SUBSCRIBERS_PER_NODE * servers.len(),
             _ => 0,
         },
         subscriptions,

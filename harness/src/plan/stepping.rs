@@ -258,8 +258,8 @@ fn may_cut_power(config: &RunConfig) -> bool {
 }
 
 fn update_function(chosen: &Chosen) -> &'static str {
-    match chosen.kind.model.variant() {
-        Some(Model::Decree) => "propose",
+    match chosen.kind.model {
+        Model::Decree => "propose",
         _ => "write",
     }
 }

@@ -240,8 +240,7 @@ pub fn find_on_path(program: &Path) -> Option<PathBuf> {
 
 /// Finds the file of a program in a list of directories such as the PATH.
 pub fn find_in_directories(program: &Path, directories: &OsStr) -> Option<PathBuf> {
-    let mut files = std::env::split_paths(directories).map(|directory| directory.join(program));
-    files.find(|file| file.is_file())
+    which::which_in_global(program, Some(directories)).ok()?.next()
 }
 
 /// Writes the programs of a built-in system into the directory of a run, which becomes its `{dir}`. They stay

@@ -32,7 +32,7 @@ mod watch;
 mod write_only;
 
 use bank::BankWorkload;
-use checker::{AnyModel, Capability, Model};
+use checker::{Capability, Model};
 pub use choice::{Chosen, choose, section};
 pub use custom::{FIRST_UNNUMBERED, numbered};
 pub use decrees::Decrees;
@@ -226,7 +226,7 @@ pub struct Kind {
     pub optional: &'static [&'static str],
     /// The checker needs the results of these functions. For the others, *ok* is enough.
     pub returning: &'static [&'static str],
-    pub model: AnyModel,
+    pub model: Model,
     make: Make,
 }
 
@@ -277,7 +277,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["propose", "read"],
         optional: &[],
         returning: &["propose", "read"],
-        model: Model::Decree.any(),
+        model: Model::Decree,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::decree())),
     },
     Kind {
@@ -286,7 +286,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::CasRegister.any(),
+        model: Model::CasRegister,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::register())),
     },
     Kind {
@@ -295,7 +295,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "cas", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::CasRegister.any(),
+        model: Model::CasRegister,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::cas_register())),
     },
     Kind {
@@ -304,7 +304,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["txn"],
         optional: &[],
         returning: &["txn"],
-        model: Model::MultiRegister.any(),
+        model: Model::MultiRegister,
         make: &|rng, keys, _| Arc::new(MultiKeyWorkload { rng, keys }),
     },
     Kind {
@@ -313,7 +313,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::CasRegister.any(),
+        model: Model::CasRegister,
         make: &|rng, keys, _| Arc::new(GuardedWorkload(Mixed::new(rng, keys, recipes::register()))),
     },
     Kind {
@@ -322,7 +322,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["add", "read"],
         optional: &["contains", "remove"],
         returning: &["read", "contains"],
-        model: Model::Set.any(),
+        model: Model::Set,
         make: &|rng, keys, options| Arc::new(SetWorkload::new(rng, keys, options.has_function)),
     },
     Kind {
@@ -331,7 +331,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["append", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::Append.any(),
+        model: Model::Append,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::append())),
     },
     Kind {
@@ -340,7 +340,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["enqueue", "dequeue"],
         optional: &[],
         returning: &["dequeue"],
-        model: Model::Queue.any(),
+        model: Model::Queue,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::queue())),
     },
     Kind {
@@ -349,7 +349,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["add", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::Counter.any(),
+        model: Model::Counter,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::counter())),
     },
     Kind {
@@ -358,7 +358,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["acquire", "release"],
         optional: &[],
         returning: &[],
-        model: Model::OwnedMutex.any(),
+        model: Model::OwnedMutex,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
     },
     Kind {
@@ -367,7 +367,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["acquire", "release"],
         optional: &[],
         returning: &["acquire"],
-        model: Model::FencedLock.any(),
+        model: Model::FencedLock,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::lock())),
     },
     Kind {
@@ -376,7 +376,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["generate"],
         optional: &[],
         returning: &["generate"],
-        model: Model::UniqueIds.any(),
+        model: Model::UniqueIds,
         make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::unique_ids())),
     },
     Kind {
@@ -385,7 +385,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["txn"],
         optional: &[],
         returning: &["txn"],
-        model: Model::ListAppend.any(),
+        model: Model::ListAppend,
         make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
     },
     Kind {
@@ -394,7 +394,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["txn"],
         optional: &[],
         returning: &["txn"],
-        model: Model::RwRegister.any(),
+        model: Model::RwRegister,
         make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
     },
     Kind {
@@ -403,7 +403,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["transfer", "read"],
         optional: &[],
         returning: &["read"],
-        model: Model::Bank.any(),
+        model: Model::Bank,
         make: &|rng, _, _| Arc::new(BankWorkload(rng)),
     },
     Kind {
@@ -412,7 +412,7 @@ pub const ALL: [Kind; 16] = [
         functions: &["write", "read"],
         optional: &["delete", "txn", "compact"],
         returning: &["read"],
-        model: Model::Watch.any(),
+        model: Model::Watch,
         make: &|rng, keys, options| Arc::new(WatchWorkload::new(rng, keys, options.has_function)),
     },
 ];

@@ -78,7 +78,6 @@ requirements! {
     CPP: "C++", Program("c++"), Debian("g++");
     CURL: "curl", Program("curl"), Debian("curl");
     DOCKER_REGISTRY: "docker-registry", Program("docker-registry"), Debian("docker-registry");
-    FAKETIME: "faketime", Program("faketime"), Debian("faketime");
     GO: "Go", Program("go"), Debian("golang-go");
     IPROUTE2: "ip", Program("ip"), Debian("iproute2");
     HASHICORP_RAFT: "hashicorp/raft", File("/usr/share/gocode/src/github.com/hashicorp/raft-boltdb"),

@@ -174,17 +174,13 @@ fn without(what: &str, arguments: &[&str]) -> Output {
 #[ignore = "needs namespaces, FUSE"]
 fn faults_that_doctor_reports_as_unsupported_are_refused_before_the_start() {
     require(&[NAMESPACES, FUSE]);
-    const NO_CLOCKS: &str = "export HARNESS_LIBFAKETIME=/no/such/library.so";
+    // The trial of the tracer runs `date`.
+    const NO_CLOCKS: &str = "mount --bind /bin/false /bin/date";
     const NO_DISKS: &str = "mount --bind /dev/null /dev/fuse";
     let place = Place::new();
     let store = place.store().display().to_string();
     for (what, kind, nemesis, words) in [
-        (
-            NO_CLOCKS,
-            "clock",
-            "kill,clock",
-            "/no/such/library.so cannot be preloaded",
-        ),
+        (NO_CLOCKS, "clock", "kill,clock", "cannot trace a program"),
         (NO_DISKS, "disk", "kill,disk:slow", "FUSE"),
     ] {
         let doctor = without(what, &["doctor"]);

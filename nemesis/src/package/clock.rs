@@ -81,8 +81,6 @@ pub fn check(effect: ClockEffect) -> Result<(), Error> {
             check_range("period_ms", period_ms, 1, 3_600_000)?;
             check_range("ms", ms, -CLOCK_MS_MAX, CLOCK_MS_MAX)
         }
-        // libfaketime multiplies the rate by the nanoseconds since an anchor, which may be in 1970, as
-        // an `i64`; rates above 5 overflow.
         ClockEffect::Rate { per_mille } => check_range("per_mille", per_mille, 250, 4_000),
     }
 }

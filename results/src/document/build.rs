@@ -9,7 +9,7 @@ use super::phases::{self, phase_rows, stepped_rounds};
 use super::violation::violation_row;
 use super::*;
 use crate::text::{self, count};
-use checker::{AnyAnalysis, Capability, Consistency, Diagnoses, Settings, Verdict};
+use checker::{Analysis, Capability, Consistency, Diagnoses, Settings, Verdict};
 use evidence::conclusion::{Facts, failed_rules};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Strictness, Writer};
@@ -28,7 +28,7 @@ pub struct Checked<'a> {
     /// The settings of the check.
     pub settings: &'a Settings,
     /// The result of the check.
-    pub analysis: &'a AnyAnalysis,
+    pub analysis: &'a Analysis,
     /// The causes of its violations.
     pub diagnoses: &'a Diagnoses,
     /// What the history has exercised.
@@ -45,7 +45,7 @@ impl Results {
     pub fn new(
         info: Option<&RunInfo>,
         history: &History,
-        analysis: &AnyAnalysis,
+        analysis: &Analysis,
         coverage: &Coverage,
     ) -> Results {
         Results::of(Checked {

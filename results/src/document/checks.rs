@@ -2,7 +2,7 @@
 
 use super::undecided::{least_progress, limit_name};
 use crate::text::{count, counted};
-use checker::{AnyAnalysis, Limit, Verdict};
+use checker::{Analysis, Limit, Verdict};
 use evidence::conclusion::is_violated;
 use evidence::{Crash, Rule};
 use schemars::JsonSchema;
@@ -70,7 +70,7 @@ pub struct LimitsRow {
 }
 
 /// The check against the model, followed by one check per evidence rule.
-pub(super) fn checks(analysis: &AnyAnalysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> {
+pub(super) fn checks(analysis: &Analysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> {
     let rule_check = |rule: &Rule| Check {
         name: rule.name(),
         verdict: match (rule.asked, rule.ok) {
@@ -87,7 +87,7 @@ pub(super) fn checks(analysis: &AnyAnalysis, rules: &[Rule], crashes: &[Crash]) 
     std::iter::once(model_check(analysis)).chain(rules).collect()
 }
 
-fn model_check(analysis: &AnyAnalysis) -> Check {
+fn model_check(analysis: &Analysis) -> Check {
     let (keys, stats) = (&analysis.keys, &analysis.stats);
     let objects = counted(keys.total, analysis.model.noun());
     let undecided = least_progress(&analysis.undecided);

@@ -4,7 +4,7 @@ use super::build::bounded;
 use super::violation::diagnosis::reader;
 use crate::text::{count, counted, listed};
 use checker::elements::{ElementSummary, Named};
-use checker::{AnyAnalysis, Diagnoses};
+use checker::{Analysis, Diagnoses};
 use history::History;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -71,7 +71,7 @@ pub struct ElementRow {
 
 impl ElementsRow {
     /// The summary in words.
-    pub(super) fn remark(&self, analysis: &AnyAnalysis, diagnoses: &Diagnoses) -> Option<String> {
+    pub(super) fn remark(&self, analysis: &Analysis, diagnoses: &Diagnoses) -> Option<String> {
         // The summary assumes that failed updates have no effect.
         let is_in_doubt = |key: &u32| diagnoses.failed_updates(*key).is_some_and(|it| !it.is_unlikely);
         if !analysis.invalid_keys.is_empty() && analysis.invalid_keys.iter().all(is_in_doubt) {

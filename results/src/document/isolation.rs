@@ -1,7 +1,7 @@
 //! Transaction isolation levels: their section of the document, and sentences that describe them.
 
 use crate::text::{count, listed};
-use checker::{AnyAnalysis, IsolationLevel, IsolationLevels};
+use checker::{Analysis, IsolationLevel, IsolationLevels};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -21,7 +21,7 @@ pub struct IsolationRow {
 
 impl IsolationRow {
     /// `None` if no isolation level was checked.
-    pub fn new(analysis: &AnyAnalysis) -> Option<IsolationRow> {
+    pub fn new(analysis: &Analysis) -> Option<IsolationRow> {
         let levels = analysis.isolation.as_ref()?;
         let owned = |levels: &[IsolationLevel]| names(levels).into_iter().map(str::to_owned).collect();
         let anomalies = levels.anomalies.iter();
@@ -42,7 +42,7 @@ fn names(levels: &[IsolationLevel]) -> Vec<&'static str> {
 
 /// Remarks on the levels that the transactions satisfy and violate, and on the anomalies. Empty if they would
 /// add nothing to the headline, or if no level was checked.
-pub fn remarks(analysis: &AnyAnalysis) -> Vec<String> {
+pub fn remarks(analysis: &Analysis) -> Vec<String> {
     let Some(levels) = &analysis.isolation else {
         return Vec::new();
     };
@@ -106,11 +106,11 @@ mod tests {
             }
         }
         let history = history::read_bytes(lines.as_bytes()).unwrap();
-        let mut settings = Settings::default();
-        settings.isolation = level;
-        remarks(&checker::AnyAnalysis::from(
-            settings.check(&history, Model::ListAppend).unwrap(),
-        ))
+        let settings = Settings {
+            isolation: level,
+            ..Settings::default()
+        };
+        remarks(&Model::ListAppend.check(&history, &settings).unwrap())
     }
 
     #[test]

@@ -11,7 +11,7 @@ mod interval;
 use super::build::bounded;
 use super::{FaultRow, Results};
 use crate::text::{count, counted, listed, seconds, visible};
-use checker::{AnyAnalysis, Diagnoses};
+use checker::{Analysis, Diagnoses};
 use history::History;
 use interval::{Interval, intervals};
 use schemars::JsonSchema;
@@ -63,7 +63,7 @@ impl LossesRow {
     /// `None` if no object lost data, or the history has no times.
     pub(super) fn new(
         history: &History,
-        analysis: &AnyAnalysis,
+        analysis: &Analysis,
         diagnoses: &Diagnoses,
         faults: &[FaultRow],
     ) -> Option<LossesRow> {

@@ -4,7 +4,7 @@
 
 use super::{Results, RunInfo};
 use crate::text::{count, counted, seconds};
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use history::{History, Note, Phase, StopReason};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -109,7 +109,7 @@ impl Results {
 
     /// The paragraph below the headline, for a reader who knows neither decrees nor stepped rounds.
     pub(crate) fn introduction(&self) -> Vec<String> {
-        let model = AnyModel::from_name(&self.model).filter(|_| self.run.is_some());
+        let model = Model::from_name(&self.model).filter(|_| self.run.is_some());
         let has_decrees = model.is_some_and(|it| it.has(Capability::DecidedOnce));
         let mut sentences = Vec::from_iter(has_decrees.then(|| DECREE.to_owned()));
         if let Some(rounds) = self

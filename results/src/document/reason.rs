@@ -4,7 +4,7 @@ use super::spans::{SpanRow, spans};
 use super::violation::weaker::still;
 use super::{Checked, FaultRow, Finding, FindingKind, Ground, Outcome, Results, core_operations};
 use crate::text::{self, count, counted};
-use checker::{AnyAnalysis, Capability, Violation};
+use checker::{Analysis, Capability, Violation};
 use evidence::conclusion::is_root_cause;
 use evidence::coverage::Coverage;
 use evidence::table::CHECKER_FINISHED;
@@ -455,9 +455,9 @@ fn of_violation(results: &Results, checked: Checked<'_>, finding: &Finding) -> R
 ///
 /// Returns `None` for a single object, for transactions, and for decrees, where one decree that was decided
 /// twice is the clearest headline.
-fn findings_sentence(analysis: &AnyAnalysis) -> Option<String> {
+fn findings_sentence(analysis: &Analysis) -> Option<String> {
     const KINDS_MAX: usize = 3;
-    let (findings, invalid) = (analysis.findings(), analysis.keys.invalid);
+    let (findings, invalid) = (&analysis.findings, analysis.keys.invalid);
     if invalid < 2 || analysis.model.has(Capability::Anomalies) || analysis.model.has(Capability::DecidedOnce)
     {
         return None;
@@ -485,7 +485,7 @@ fn findings_sentence(analysis: &AnyAnalysis) -> Option<String> {
     Some(format!("{}.", clauses.join("; ")))
 }
 
-fn checker_limit_sentence(analysis: &AnyAnalysis) -> String {
+fn checker_limit_sentence(analysis: &Analysis) -> String {
     if analysis.reached_time_limit() && analysis.undecided.is_empty() {
         "The check reached its time limit before it found a violation; raise --checker-timeout.".to_owned()
     } else if let Some(levels) = &analysis.isolation {
@@ -507,7 +507,7 @@ fn checker_limit_sentence(analysis: &AnyAnalysis) -> String {
 }
 
 /// `All 21,372 operations on 342 decrees are linearizable, without faults.`
-fn valid_sentence(history: &History, analysis: &AnyAnalysis, coverage: &Coverage) -> String {
+fn valid_sentence(history: &History, analysis: &Analysis, coverage: &Coverage) -> String {
     let property = analysis.property();
     // A history from another tool does not say whether it had faults.
     let has_no_faults = history

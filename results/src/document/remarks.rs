@@ -2,7 +2,7 @@
 
 use super::{Checked, FindingKind, Outcome, Results, RunInfo, isolation, short_partitions};
 use crate::text::{self, count, names, seconds};
-use checker::{AnyAnalysis, Capability, ShrinkEnd, Verdict};
+use checker::{Analysis, Capability, ShrinkEnd, Verdict};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Rule, Strictness};
 use history::timeline::phase_start_ns;
@@ -65,7 +65,7 @@ fn roles_remark(history: &History, verdict: Outcome) -> Option<String> {
 
 /// Warns that the violations or the isolation levels may be incomplete, and names the limit to raise. Time limits
 /// are the only way in which a check's results depend on the speed of the machine.
-fn time_limit_remark(analysis: &AnyAnalysis) -> Option<String> {
+fn time_limit_remark(analysis: &Analysis) -> Option<String> {
     let mut ends = analysis
         .violations
         .iter()
@@ -93,7 +93,7 @@ fn time_limit_remark(analysis: &AnyAnalysis) -> Option<String> {
 fn efficiency_remark(
     info: Option<&RunInfo>,
     history: &History,
-    analysis: &AnyAnalysis,
+    analysis: &Analysis,
     coverage: &Coverage,
 ) -> Option<String> {
     let messages = info?.server_messages.filter(|messages| *messages > 0)?;
@@ -103,7 +103,7 @@ fn efficiency_remark(
         count(messages)
     );
     if analysis.model.has(Capability::StableLatency)
-        && let Some(latencies) = checker::eventual::stable_latencies(history)
+        && let Some(latencies) = checker::stable_latencies(history)
     {
         remark.push_str(&format!(
             "; elements reached every node after {:.2} s (median), {:.2} s at most",
@@ -184,7 +184,7 @@ mod tests {
         let history = history::read_bytes(lines.as_bytes()).unwrap();
         let mut settings = Settings::default();
         (settings.limits.time, settings.shrink) = (time, shrink);
-        let analysis = checker::AnyAnalysis::from(settings.check(&history, model).unwrap());
+        let analysis = model.check(&history, &settings).unwrap();
         Results::new(None, &history, &analysis, &Coverage::new(&history))
     }
 

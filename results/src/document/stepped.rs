@@ -5,7 +5,7 @@ use super::{Checked, CrashRow, FindingKind, Results, Subject, ViolationRow};
 use crate::redaction::Redaction;
 use crate::story::{self, Story};
 use crate::text::{capitalized, line, visible};
-use checker::{AnyAnalysis, AnyModel, Capability, Family, Fate};
+use checker::{Analysis, Capability, Family, Fate, Model};
 use evidence::crashes;
 use evidence::round::{Round, violation_of};
 use history::History;
@@ -173,7 +173,7 @@ impl Results {
 
     /// `Register k7, step by step`
     pub(crate) fn story_title(&self, story: &Story<'_>) -> String {
-        let model = AnyModel::from_name(&self.model);
+        let model = Model::from_name(&self.model);
         match story.trace.finding() {
             Some(Finding::Stall) => return "The stall, step by step".to_owned(),
             Some(Finding::Crash) => return "The crash, step by step".to_owned(),
@@ -183,14 +183,14 @@ impl Results {
             }
             Some(Finding::Violation) | None => {}
         }
-        let noun = model.map_or("key", AnyModel::noun);
+        let noun = model.map_or("key", Model::noun);
         let key = story::keys::name(story.trace, story.trace.violated_key);
         format!("{} {key}, step by step", capitalized(noun))
     }
 }
 
 /// Moves the violation of the run's steps before the violations of other rounds, so that the headline has steps.
-pub fn put_stepped_violation_first(directory: &Path, history: &History, analysis: &mut AnyAnalysis) {
+pub fn put_stepped_violation_first(directory: &Path, history: &History, analysis: &mut Analysis) {
     if analysis.violations.len() > 1
         && let Ok(Some(trace)) = read_trace(directory, TRACE_FILE)
         && let Some(index) = violation_of(&trace, history, analysis)

@@ -5,7 +5,7 @@ use super::RunInfo;
 use super::build::bounded;
 use super::origin::{self, PositionRow};
 use crate::text::{self, binary, command, count, counted, visible};
-use checker::{AnyAnalysis, Limit, Undecided};
+use checker::{Analysis, Limit, Undecided};
 use history::{History, Operation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -110,11 +110,7 @@ impl SuspectRow {
 
 impl UnknownRow {
     /// Describes the undecided objects. `None` if every object was decided.
-    pub(super) fn new(
-        info: Option<&RunInfo>,
-        history: &History,
-        analysis: &AnyAnalysis,
-    ) -> Option<UnknownRow> {
+    pub(super) fn new(info: Option<&RunInfo>, history: &History, analysis: &Analysis) -> Option<UnknownRow> {
         let undecided = least_progress(&analysis.undecided);
         let first = undecided.first()?;
         Some(UnknownRow {
@@ -278,7 +274,7 @@ fn suspect_row(history: &History, operation: &Operation) -> SuspectRow {
 fn suggestions(
     info: Option<&RunInfo>,
     history: &History,
-    analysis: &AnyAnalysis,
+    analysis: &Analysis,
     undecided: &[&Undecided],
 ) -> Vec<String> {
     let check = match info {

@@ -2,7 +2,7 @@
 
 use super::violation::sources::swapped_in;
 use crate::text::count;
-use checker::{AnyAnalysis, AnyModel, Capability};
+use checker::{Analysis, Capability, Model};
 use history::{History, Operation, Outcome, Value, functions};
 use rustc_hash::{FxHashMap, FxHashSet};
 use schemars::JsonSchema;
@@ -21,7 +21,7 @@ pub struct UnknownUpdatesRow {
 impl UnknownUpdatesRow {
     /// Returns `None` if there are no such updates, or if the model's results cannot show which of them took
     /// effect.
-    pub(super) fn new(history: &History, analysis: &AnyAnalysis) -> Option<UnknownUpdatesRow> {
+    pub(super) fn new(history: &History, analysis: &Analysis) -> Option<UnknownUpdatesRow> {
         let row = match &analysis.census {
             Some(summary) => UnknownUpdatesRow {
                 count: summary.unknown,
@@ -59,7 +59,7 @@ fn in_registers(history: &History) -> UnknownUpdatesRow {
 /// The numbers of the updates of unknown outcome that are known to have taken effect. Empty for models other
 /// than registers and decrees.
 pub(super) fn observed_updates(history: &History, model: &str) -> FxHashSet<usize> {
-    let has_values = AnyModel::from_name(model).is_some_and(|model| model.has(Capability::PlainValues));
+    let has_values = Model::from_name(model).is_some_and(|model| model.has(Capability::PlainValues));
     let updates = has_values.then(|| unknown_updates(history)).into_iter().flatten();
     updates
         .filter_map(|(number, is_returned)| is_returned.then_some(number))

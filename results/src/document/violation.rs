@@ -113,7 +113,7 @@ pub struct LogRow {
 /// Builds the row of a violation. Its `logs` are added by [`super::Results::add_log_excerpts`].
 pub(super) fn violation_row(
     history: &History,
-    model: checker::AnyModel,
+    model: checker::Model,
     violation: &Violation,
     diagnoses: &Diagnoses,
     faults: &[FaultRow],

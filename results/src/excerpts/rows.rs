@@ -4,7 +4,7 @@ use super::{Logs, NodeLog, around};
 use crate::document::{LogRow, Results};
 use crate::redaction::Redaction;
 use crate::run::Run;
-use checker::AnyAnalysis;
+use checker::Analysis;
 use evidence::coverage::Coverage;
 use history::History;
 use std::path::Path;
@@ -17,7 +17,7 @@ impl Results {
     pub fn add_log_excerpts(
         &mut self,
         history: &History,
-        analysis: &AnyAnalysis,
+        analysis: &Analysis,
         coverage: &Coverage,
         directory: &Path,
     ) {

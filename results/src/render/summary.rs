@@ -8,7 +8,7 @@ use super::block::Block;
 use super::counterexample::Counterexample;
 use crate::document::{FaultRow, FindingKind, Ground, GroupRow, Outcome, Results, Subject, UnknownRow};
 use crate::text::{count, counted, fault, line, stretch, visible};
-use checker::AnyModel;
+use checker::Model;
 use evidence::{Rule, table};
 
 const CRASHES_MAX: usize = 3;
@@ -181,7 +181,7 @@ fn missing_evidence(results: &Results) -> Vec<Block<'_>> {
 
 /// The objects that the checker could not decide, and suggestions.
 fn checker_limit<'a>(results: &Results, unknown: &UnknownRow) -> [Block<'a>; 4] {
-    let noun = AnyModel::from_name(&results.model).map_or("object", AnyModel::noun);
+    let noun = Model::from_name(&results.model).map_or("object", Model::noun);
     let mut sentences = vec![unknown.sentence()];
     let objects = unknown.objects.iter();
     sentences.extend(objects.map(|object| format!("{}: {}", object.name(noun), object.sentence())));

@@ -10,11 +10,8 @@ const PARENTHESIS_COLUMNS_MAX: usize = 24;
 
 /// The width of printable text in a terminal. Colour sequences take no space.
 pub fn columns(text: &str) -> usize {
-    let mut parts = text.split('\x1b');
-    let first = parts.next().into_iter();
-    let coloured = parts.map(|part| part.split_once('m').map_or(part, |(_, text)| text));
-    let chars = first.chain(coloured).flat_map(str::chars);
-    chars.map(|c| c.width().unwrap_or(0)).sum()
+    let plain = history::text::without_terminal_codes(text);
+    plain.chars().map(|c| c.width().unwrap_or(0)).sum()
 }
 
 /// Breaks a line at spaces into lines of at most `width` columns, and indents the continuation by `indent`.

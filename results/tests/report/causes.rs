@@ -64,8 +64,10 @@ const CLAIMS: [(&[&str], &[Cause]); 7] = [
 
 /// The results, and all outputs in lower case, with their names.
 fn outputs(history: &History, model: Model) -> (Results, Vec<(&'static str, String)>) {
-    let mut settings = Settings::default();
-    settings.is_brief = true;
+    let settings = Settings {
+        is_brief: true,
+        ..Settings::default()
+    };
     let (results, analysis, coverage) = diagnosed(history, model, &settings);
     let Some(picture) = results::counterexample_svg(&results, history, &analysis, &coverage) else {
         return (results, Vec::new());
@@ -133,7 +135,7 @@ fn plant(models: &[Model], recognised: &[Cause], victims: &[u64]) -> Vec<String>
     let mut problems = Vec::new();
     for (&model, cause) in models.iter().flat_map(|model| ALL.map(|cause| (model, cause))) {
         // The other nodes of a queue deliver the elements that one node lacks.
-        let is_queue = model.any().removal_nouns().is_some();
+        let is_queue = model.removal_nouns().is_some();
         let endings = [
             Ending::FinalReads,
             Ending::UnmarkedReadsAfterPause,

@@ -312,9 +312,9 @@ fn a_lock_hold_is_drawn_until_its_release_and_lighter_after_its_lease() {
 #[test]
 fn with_too_many_orders_the_page_shows_the_longest_legal_prefix() {
     let history = Script::decided_twice().history();
-    let mut analysis = checker::AnyAnalysis::from(checker::check(&history, checker::Model::Decree).unwrap());
+    let mut analysis = checker::check(&history, checker::Model::Decree).unwrap();
     let coverage = evidence::coverage::Coverage::new(&history);
-    let page = |analysis: &checker::AnyAnalysis| {
+    let page = |analysis: &checker::Analysis| {
         let results = results::Results::new(None, &history, analysis, &coverage);
         results::report_html(&results, &history, Some(analysis), &coverage, None).unwrap()
     };

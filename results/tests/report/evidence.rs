@@ -318,7 +318,7 @@ fn a_checker_limit_is_reported_as_the_reason() {
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
     let history = script.history();
-    let mut analysis = checker::AnyAnalysis::from(checker::check(&history, checker::Model::Decree).unwrap());
+    let mut analysis = checker::check(&history, checker::Model::Decree).unwrap();
     analysis.verdict = checker::Verdict::Unknown;
     (analysis.keys.valid, analysis.keys.unknown) = (0, 1);
     let coverage = evidence::coverage::Coverage::new(&history);

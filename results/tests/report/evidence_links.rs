@@ -9,7 +9,7 @@ use results::{Results, report_html};
 use std::path::Path;
 
 fn page(history: &History, directory: Option<&Path>) -> String {
-    let analysis = checker::AnyAnalysis::from(checker::check(history, Model::Decree).unwrap());
+    let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
     // Only runs store a witness file.
     let run = directory.map(|_| crate::ci::info());

@@ -143,7 +143,7 @@ fn csv_has_a_row_per_operation_and_values_round_trip() {
 }
 
 fn perfetto(history: &History) -> Value {
-    let analysis = checker::AnyAnalysis::from(checker::check(history, Model::Decree).unwrap());
+    let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
     let directory = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(directory.path().join("nodes/n3")).unwrap();

@@ -1,7 +1,7 @@
 //! A run with several kinds of violation: the worst comes first, and the headline counts them all.
 
 use crate::script::{Script, render_with};
-use checker::{Model, Options};
+use checker::{Model, Settings};
 use serde_json::{Value, json};
 
 /// Two acknowledged writes to a key, then a read by client 1, and a final read by client 2.
@@ -38,7 +38,7 @@ fn lost_writes_come_before_stale_reads_and_the_headline_counts_both() {
     for number in 4..=5 {
         key(&mut script, number, number * 20, 2, 1);
     }
-    let (results, block, page) = render_with(&script.history(), Model::CasRegister, &Options::default());
+    let (results, block, page) = render_with(&script.history(), Model::CasRegister, &Settings::default());
     let headline = "2 keys lost acknowledged writes; 3 more had stale reads.";
     assert_eq!(results.reason.sentence, headline);
     let codes: Vec<&str> = results
@@ -73,7 +73,7 @@ fn possible_states_are_shown_where_values_repeat() {
         script.op(0, "write", &value, &Value::Null, at_ms, at_ms + 5);
         script.op(1, "read", &Value::Null, &read, at_ms + 8, at_ms + 12);
     }
-    let (results, block, page) = render_with(&script.history(), Model::CasRegister, &Options::default());
+    let (results, block, page) = render_with(&script.history(), Model::CasRegister, &Settings::default());
     let sentence =
         "At 798.00 ms key 147 was certainly 0; since then nothing else was under way; client 1 read 1.";
     assert_eq!(results.reason.sentence, sentence);

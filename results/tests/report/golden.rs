@@ -128,15 +128,14 @@ fn system_limits_and_witness_are_present_where_they_apply() {
     let mut script = crate::script::Script::new(&["kill"]);
     crate::script::worked(&mut script).kill(1, "n3", 100, 200);
     let history = script.history();
-    let hour = checker::Options {
+    let hour = checker::Settings {
         limits: checker::Limits {
             time: Some(std::time::Duration::from_secs(3600)),
             memory_bytes: None,
         },
-        ..checker::Options::default()
+        ..checker::Settings::default()
     };
-    let analysis =
-        checker::AnyAnalysis::from(checker::check_with(&history, checker::Model::Decree, &hour).unwrap());
+    let analysis = checker::Model::Decree.check(&history, &hour).unwrap();
     let coverage = evidence::coverage::Coverage::new(&history);
     let render = |info: Option<&RunInfo>| {
         let results = Results::new(info, &history, &analysis, &coverage);

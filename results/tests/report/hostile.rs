@@ -64,8 +64,7 @@ fn xml_stays_well_formed_with_forbidden_characters() {
         ];
         let file: String = lines.iter().map(|line| format!("{line}\n")).collect();
         let history = history::read_bytes(file.as_bytes()).unwrap();
-        let analysis =
-            checker::AnyAnalysis::from(checker::check(&history, checker::Model::CasRegister).unwrap());
+        let analysis = checker::check(&history, checker::Model::CasRegister).unwrap();
         let coverage = evidence::coverage::Coverage::new(&history);
         let mut results = results::Results::new(None, &history, &analysis, &coverage);
         assert_eq!(results.verdict, Outcome::Invalid);

@@ -66,7 +66,7 @@ fn check_script(script: &Script, info: Option<&RunInfo>, strictness: Strictness,
     if let Some(info) = info {
         info.facts().add_last_phase(&mut history);
     }
-    let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::Decree).unwrap());
+    let analysis = checker::check(&history, Model::Decree).unwrap();
     let coverage = Coverage::new(&history);
     Results::of(Checked {
         info,

@@ -1,7 +1,7 @@
 //! An unshrunk counterexample: reports list and draw only its end, and say that there is more.
 
 use crate::script::{Script, render_with};
-use checker::{Model, Options, ShrinkBudget};
+use checker::{Model, Settings, ShrinkBudget};
 use history::History;
 use serde_json::{Value, json};
 
@@ -34,9 +34,9 @@ fn history_with_stale_last_read(rounds: u64) -> History {
 
 #[test]
 fn only_the_end_of_an_unshrunk_counterexample_is_shown() {
-    let options = Options {
+    let options = Settings {
         shrink: ShrinkBudget::Nothing,
-        ..Options::default()
+        ..Settings::default()
     };
     let (results, block, page) =
         render_with(&history_with_stale_last_read(400), Model::CasRegister, &options);

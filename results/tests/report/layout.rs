@@ -1,7 +1,7 @@
 //! The terminal, Markdown, the bug report and the HTML report show the same counterexample.
 
 use crate::script::{Script, render_with};
-use checker::{Model, Options};
+use checker::{Model, Settings};
 use evidence::coverage::Coverage;
 use regex::Regex;
 use results::Redaction;
@@ -77,7 +77,7 @@ fn assert_shown(mut script: Script, model: Model, code: &str, calls: &[&str]) {
     script.kill(1, "n1", 100, 200).kill(2, "n2", 1_500, 2_005);
     script.kill(3, "n3", 2_007, 4_000).kill(4, "n4", 5_000, 6_000);
     let history = script.history();
-    let (results, terminal, page) = render_with(&history, model, &Options::default());
+    let (results, terminal, page) = render_with(&history, model, &Settings::default());
     let page = page.replace("&#39;", "'");
     let violation = &results.violations[0];
     assert_eq!(violation.code, code);
@@ -169,7 +169,7 @@ fn an_operation_without_a_node_is_drawn_too() {
             .replace("\"node\":\"n2\",", "")
             .replace(",\"node\":\"n2\"", "");
     }
-    let (_, _, page) = render_with(&script.history(), Model::Decree, &Options::default());
+    let (_, _, page) = render_with(&script.history(), Model::Decree, &Settings::default());
     assert_eq!(in_report(&page)[0], ["propose(17) → 17", "propose(42) → 42"]);
     assert!(page.contains(">clients</text>"));
 }

@@ -13,7 +13,7 @@ fn page(history: &History, directory: &Path) -> String {
 }
 
 fn page_of(info: Option<&RunInfo>, history: &History, directory: &Path) -> String {
-    let analysis = checker::AnyAnalysis::from(checker::check(history, Model::Decree).unwrap());
+    let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
     let results = Results::new(info, history, &analysis, &coverage);
     report_html(&results, history, Some(&analysis), &coverage, Some(directory)).unwrap()
@@ -150,7 +150,7 @@ fn results_json_has_the_line_ranges_of_the_log_excerpts() {
     write("n2", "0.1 long before\n");
     write("n3", "1.005 accepted decree=147 value=17\n");
     write("n4", "1.005 accepted decree=148 value=17\n");
-    let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::Decree).unwrap());
+    let analysis = checker::check(&history, Model::Decree).unwrap();
     let coverage = Coverage::new(&history);
     let mut results = Results::new(None, &history, &analysis, &coverage);
     assert_eq!(results.violations[0].logs, []);

@@ -54,7 +54,7 @@ impl Capture {
         std::fs::write(directory.path().join("capture.pcapng"), &self.0).unwrap();
         std::fs::write(directory.path().join("capture.json"), r#"{"zero_unix_ns": 0}"#).unwrap();
         let history = Script::decided_twice().history();
-        let analysis = checker::AnyAnalysis::from(checker::check(&history, Model::Decree).unwrap());
+        let analysis = checker::check(&history, Model::Decree).unwrap();
         let coverage = Coverage::new(&history);
         let mut results = Results::new(None, &history, &analysis, &coverage);
         results.redact(Redaction::parse("s3cret").unwrap());

@@ -131,8 +131,10 @@ fn check(model: &str, mut events: Events) -> (Results, String) {
     };
     let text = String::from_iter(events.into_iter().map(line));
     let history = history::read_bytes(text.as_bytes()).unwrap();
-    let mut settings = Settings::default();
-    settings.isolation = IsolationLevel::Serializable;
+    let settings = Settings {
+        isolation: IsolationLevel::Serializable,
+        ..Settings::default()
+    };
     let results = diagnosed(&history, Model::from_name(model).unwrap(), &settings).0;
     let context = format!("{model}: {}\n{text}", results.reason.sentence);
     (results, context)

@@ -152,9 +152,9 @@ pub fn render(history: &History) -> (Results, String, String) {
 
 /// Renders the documents for another model, with these checker limits.
 pub fn render_within(history: &History, model: Model, limits: &Limits) -> (Results, String, String) {
-    let options = checker::Options {
+    let options = checker::Settings {
         limits: *limits,
-        ..checker::Options::default()
+        ..checker::Settings::default()
     };
     render_with(history, model, &options)
 }
@@ -162,7 +162,7 @@ pub fn render_within(history: &History, model: Model, limits: &Limits) -> (Resul
 /// The check of a history file that must pass all evidence rules.
 pub fn checked<'a>(
     history: &'a History,
-    analysis: &'a checker::AnyAnalysis,
+    analysis: &'a checker::Analysis,
     coverage: &'a Coverage,
 ) -> Checked<'a> {
     static SETTINGS: LazyLock<checker::Settings> = LazyLock::new(Default::default);
@@ -185,9 +185,8 @@ pub fn diagnosed(
     history: &History,
     model: Model,
     settings: &checker::Settings,
-) -> (Results, checker::AnyAnalysis, Coverage) {
+) -> (Results, checker::Analysis, Coverage) {
     let (analysis, diagnoses) = model
-        .any()
         .diagnose(history, settings, &checker::Watch::default())
         .unwrap();
     let coverage = Coverage::new(history);
@@ -200,8 +199,12 @@ pub fn diagnosed(
 }
 
 /// Checks a history with these options, and returns the results, the terminal summary and the report.
-pub fn render_with(history: &History, model: Model, options: &checker::Options) -> (Results, String, String) {
-    let (mut results, analysis, coverage) = diagnosed(history, model, &(*options).into());
+pub fn render_with(
+    history: &History,
+    model: Model,
+    options: &checker::Settings,
+) -> (Results, String, String) {
+    let (mut results, analysis, coverage) = diagnosed(history, model, options);
     // Zero the durations, which differ between test runs.
     results.checks.iter_mut().for_each(|check| check.took_s = 0.0);
     let violations = results.violations.iter_mut();

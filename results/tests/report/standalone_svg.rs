@@ -10,7 +10,7 @@ use results::counterexample_svg;
 use std::collections::BTreeSet;
 
 fn standalone_svg(history: &History) -> Option<String> {
-    let analysis = checker::AnyAnalysis::from(checker::check(history, Model::Decree).unwrap());
+    let analysis = checker::check(history, Model::Decree).unwrap();
     let (results, ..) = render(history);
     counterexample_svg(&results, history, &analysis, &Coverage::new(history))
 }

@@ -38,7 +38,7 @@ fn documents_of_file(file: &str, redact: Option<&str>) -> Documents {
     run.write(STEPS_FILE, b"{}").unwrap();
     let mut script = Script::decided_twice();
     let history = script.kill(1, "n3", 100, 200).history();
-    let analysis = checker::AnyAnalysis::from(checker::check(&history, checker::Model::Decree).unwrap());
+    let analysis = checker::check(&history, checker::Model::Decree).unwrap();
     let coverage = Coverage::new(&history);
     let mut info = crate::ci::info();
     info.options.insert("redact".to_owned(), redact.into());

@@ -1,7 +1,7 @@
 //! Violations of an isolation level: the level is named, and the transactions are shown with all their steps.
 
 use crate::script::{Script, render_with};
-use checker::{Model, Options};
+use checker::{Model, Settings};
 use serde_json::json;
 
 #[test]
@@ -18,7 +18,7 @@ fn a_violation_of_transactions_names_the_level_and_shows_every_step() {
         1_020,
         1_030,
     );
-    let (results, block, page) = render_with(&script.history(), Model::ListAppend, &Options::default());
+    let (results, block, page) = render_with(&script.history(), Model::ListAppend, &Settings::default());
     assert_eq!(results.violations[0].code, "transactions.G-single-realtime");
     for line in [
         "   A  client 0 → n1   1.000 – 1.010 s   append 1 5, r 2 []\n",

@@ -164,19 +164,17 @@ fn the_number_of_progress_samples_is_bounded() {
         time: None,
         memory_bytes: Some(1 << 20),
     };
-    let analysis = checker::AnyAnalysis::from(
-        checker::check_with(
+    let analysis = Model::CasRegister
+        .check(
             &history,
-            Model::CasRegister,
-            &checker::Options {
+            &checker::Settings {
                 limits,
-                ..checker::Options::default()
+                ..checker::Settings::default()
             },
         )
-        .unwrap(),
-    );
+        .unwrap();
     for undecided in &analysis.undecided {
-        assert!((1..=checker::course::SAMPLES_MAX).contains(&undecided.course.len()));
+        assert!((1..=checker::SAMPLES_MAX).contains(&undecided.course.len()));
         assert!(
             undecided
                 .course

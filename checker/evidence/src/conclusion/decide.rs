@@ -2,7 +2,7 @@
 
 use super::{Certainty, Conclusion, Finding, FindingKind, Outcome};
 use crate::{Crash, Failure, MACHINE_LIMIT_NOTE, Rule, SetAside, Strictness, agreement, crashes, table};
-use checker::AnyAnalysis;
+use checker::Analysis;
 use history::History;
 use history::exit::NodeExit;
 use history::text::{capitalized, line, visible};
@@ -34,7 +34,7 @@ pub struct Facts<'a> {
     /// The history of the run.
     pub history: &'a History,
     /// The check of the history.
-    pub analysis: &'a AnyAnalysis,
+    pub analysis: &'a Analysis,
     /// All evidence rules with their results.
     pub rules: &'a [Rule],
     /// The level of `--evidence`.
@@ -247,7 +247,7 @@ mod tests {
         let history = History::default();
         Conclusion::decide(Facts {
             history: &history,
-            analysis: &checker::check(&history, checker::Model::Decree).unwrap().into(),
+            analysis: &checker::check(&history, checker::Model::Decree).unwrap(),
             rules,
             strictness,
             crashes: &[],

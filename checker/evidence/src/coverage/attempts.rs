@@ -8,7 +8,7 @@
 mod refusals;
 
 use crate::recorded;
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use history::{Cause, History, Operation, Outcome};
 
 /// Functions that fail if the object is not in the expected state. Such a failure is still a valid response.
@@ -115,7 +115,7 @@ fn decided_ns(history: &History) -> Vec<u64> {
     let model = history
         .header
         .as_ref()
-        .and_then(|header| AnyModel::from_name(&header.model));
+        .and_then(|header| Model::from_name(&header.model));
     if model.is_some_and(|model| model.has(Capability::DecidedOnce)) {
         for operation in &history.operations {
             if operation.outcome == Outcome::Ok && !operation.output.is_null() {

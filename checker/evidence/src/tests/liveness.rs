@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 /// The rules of liveness, and the entries that were set aside.
 fn judge(history: &History) -> (Vec<Rule>, Vec<SetAside>) {
-    let analysis = checker::AnyAnalysis::from(checker::check(history, Model::CasRegister).unwrap());
+    let analysis = checker::check(history, Model::CasRegister).unwrap();
     assert!(analysis.violations.is_empty());
     let coverage = Coverage::new(history);
     let entries = set_aside::all(history, analysis.model, &Diagnoses::default(), &coverage);

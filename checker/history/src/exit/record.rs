@@ -17,7 +17,6 @@ const ERRORS: [&str; 4] = ["ERROR", "Error", "error:", "Exception"];
 
 /// What a line of output says about the end of its program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Severity {
     /// Nothing.
     Plain,
@@ -94,7 +93,6 @@ fn is_indented(line: &str) -> bool {
 
 /// An unexpected exit or a failed restart: the content of an [`ExtensionNote`](crate::ExtensionNote).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct ExitRecord {
     /// Name of the node.
     pub node: String,

@@ -499,7 +499,8 @@ fn reading_in_sections_gives_the_same_history() {
     std::fs::write(&path, &text).unwrap();
     let whole = read_bytes(text.as_bytes()).unwrap();
     for count in [2, 3, 8] {
-        let read = super::parallel::read_in_sections(&path, text.len() as u64, count, &Mapping::default());
+        let read =
+            super::parallel::read_in_sections(&path, text.len() as u64, count, &crate::Mapping::default());
         let read = read
             .unwrap_or_else(|| panic!("{count} sections do not fit together"))
             .history;

@@ -10,13 +10,6 @@ use crate::fault::{Link, PacketEffect};
 use crate::{ClientSet, Fault};
 use std::collections::BTreeSet;
 
-/// Old name of [`action`].
-#[doc(hidden)]
-#[deprecated(note = "renamed to action")]
-pub fn deed(fault: &Fault) -> String {
-    action(fault)
-}
-
 /// Describes a fault: `kill n3`, `partition between n1 n2 and n3 n4 n5`, `delay 50 ± 20 ms n1 → n2 n3`,
 /// `switch n1 to 2.12`.
 pub fn fault(fault: &Fault) -> String {

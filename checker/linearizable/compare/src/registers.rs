@@ -15,7 +15,7 @@ mod generate;
 mod models;
 
 use crate::{ROUNDS, median, timed};
-use checker::{Calls, Limits, Model, SearchResult, Verdict, check, check_calls, witnesses};
+use checker::{Calls, Limits, Model, SearchResult, Verdict, check, check_calls};
 use generate::{Case, generate};
 use history::History;
 use models::{Actions, Call, CustomRegister, KeyedCall, actions, calls, operations};
@@ -208,7 +208,7 @@ fn agree(row: &Row, checker: &str, ours: &[bool], others: &Verdicts) -> bool {
 
 /// Whether every register has a legal order.
 fn is_legal(history: &History) -> bool {
-    let orders = witnesses(history, Model::CasRegister).unwrap();
+    let orders = Model::CasRegister.witnesses(history, &checker::Settings::default()).unwrap();
     orders.len() == history.keys.len()
 }
 

@@ -6,8 +6,8 @@ use crate::proof::format::plain;
 use crate::verdict::kind::kinds::GENERAL;
 use crate::verdict::{sentence, severity};
 use crate::{
-    AnyAnalysis, AnyModel, Capability, Diagnoses, Diagnosis, FailedUpdates, Family, Fate, Kind, Scope,
-    Severity, Violation,
+    Analysis, Capability, Diagnoses, Diagnosis, FailedUpdates, Family, Fate, Kind, Model, Scope, Severity,
+    Violation,
 };
 use history::History;
 
@@ -20,7 +20,7 @@ const OBSERVATIONS: [Family; 4] = [
 ];
 
 /// Whether the counterexample itself shows the effect of a failed update.
-pub(super) fn shows_failure(model: AnyModel, violation: &Violation) -> bool {
+pub(super) fn shows_failure(model: Model, violation: &Violation) -> bool {
     *model.kind(violation).family == Family::FAILED_UPDATE
 }
 
@@ -28,7 +28,7 @@ pub(super) fn object(
     task: Task<'_>,
     key: u32,
     failed: &FailedUpdates,
-    analysis: &mut AnyAnalysis,
+    analysis: &mut Analysis,
     diagnoses: &mut Diagnoses,
 ) {
     let mut families = Vec::new();
@@ -82,11 +82,11 @@ fn is_cause(family: &Family) -> bool {
         || *family == Family::DIRTY_READ
 }
 
-fn kind_of(model: AnyModel, family: Family) -> Option<&'static Kind> {
+fn kind_of(model: Model, family: Family) -> Option<&'static Kind> {
     model.kinds().find(|kind| *kind.family == family)
 }
 
-fn missing_kind(model: AnyModel) -> Option<&'static Kind> {
+fn missing_kind(model: Model) -> Option<&'static Kind> {
     kind_of(model, Family::MISSING_AT_END).or_else(|| kind_of(model, Family::MISSED_UPDATE))
 }
 
@@ -148,7 +148,7 @@ fn request(history: &History, number: u32) -> String {
 }
 
 /// Counts the findings again, and moves the worst violation to the front.
-pub(super) fn findings(analysis: &mut AnyAnalysis, diagnoses: &Diagnoses) {
+pub(super) fn findings(analysis: &mut Analysis, diagnoses: &Diagnoses) {
     let model = analysis.model;
     let diagnosed = |key: &u32| diagnoses.objects.get(key).map(|it| *it.family);
     let family = |violation: &Violation| diagnosed(&violation.key).unwrap_or(*model.kind(violation).family);

@@ -1,7 +1,7 @@
 //! Reference implementation of an append list, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -18,8 +18,8 @@ pub struct Append {
 }
 
 impl Spec for Append {
-    fn model(&self) -> AnyModel {
-        Model::Append.any()
+    fn model(&self) -> Model {
+        Model::Append
     }
 
     fn initial(&self) -> Value {

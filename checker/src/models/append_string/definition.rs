@@ -2,11 +2,10 @@
 
 use super::AppendString;
 use crate::model::{Definition, Inference, results::updates};
-use crate::models::register::definition::CAS_REGISTER;
 use crate::models::register::results::WRITE;
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family};
+use crate::{Capability, Family, Model};
 
 pub(crate) static APPEND_STRING: Definition = Definition {
     names: &["append-string-kv", "append-string"],
@@ -19,7 +18,7 @@ pub(crate) static APPEND_STRING: Definition = Definition {
         "append": WRITE, "previous" = "the text before the append";
     },
     // Both models have `get` and `put`. Stores of strings usually return "" for a missing key, not null.
-    displaces: Some(AnyModel(&CAS_REGISTER)),
+    displaces: Some(Model::CasRegister),
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(AppendString))

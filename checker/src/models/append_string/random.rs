@@ -1,7 +1,7 @@
 //! Reference implementation of an append string, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -17,8 +17,8 @@ pub struct AppendString {
 }
 
 impl Spec for AppendString {
-    fn model(&self) -> AnyModel {
-        Model::AppendString.any()
+    fn model(&self) -> Model {
+        Model::AppendString
     }
 
     fn initial(&self) -> Value {

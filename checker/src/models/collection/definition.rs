@@ -6,7 +6,7 @@ use crate::model::results::{ALWAYS, updates};
 use crate::model::{Definition, Inference};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family};
+use crate::{Capability, Family, Model};
 use history::{DeliveryOrder, Promises, Redelivery};
 
 pub(crate) static QUEUE: Definition = Definition {
@@ -60,7 +60,7 @@ pub(crate) static TOTAL_QUEUE: Definition = Definition {
     capabilities: &[Capability::Anomalies, Capability::DeliveryPromises],
     for_promises: total_queue_promises,
     // Tests that drain their queue at the end often promise no order.
-    inference: Inference::ByTest(|history| history.has_drains && AnyModel(&QUEUE).accepts(history)),
+    inference: Inference::ByTest(|history| history.has_drains && Model::Queue.accepts(history)),
     kinds: &[kinds::ALL],
     checker: &Anomalies {
         find: total_queue::check,
@@ -71,7 +71,7 @@ pub(crate) static TOTAL_QUEUE: Definition = Definition {
 
 /// A queue with weaker promises than FIFO is a total queue with those promises, because no legal order
 /// explains a message that was delivered twice.
-fn queue_promises(promises: &mut Promises) -> Option<AnyModel> {
+fn queue_promises(promises: &mut Promises) -> Option<Model> {
     let is_once = *promises.redelivery.get_or_insert(Redelivery::Never) == Redelivery::Never;
     let default = if is_once {
         DeliveryOrder::Fifo
@@ -80,10 +80,10 @@ fn queue_promises(promises: &mut Promises) -> Option<AnyModel> {
     };
     let order = *promises.order.get_or_insert(default);
     let is_fifo = matches!(order, DeliveryOrder::Fifo | DeliveryOrder::FifoButRedelivered);
-    (!is_once || !is_fifo).then_some(AnyModel(&TOTAL_QUEUE))
+    (!is_once || !is_fifo).then_some(Model::TotalQueue)
 }
 
-fn total_queue_promises(promises: &mut Promises) -> Option<AnyModel> {
+fn total_queue_promises(promises: &mut Promises) -> Option<Model> {
     if promises.at_most_once == Some(true) {
         promises.redelivery.get_or_insert(Redelivery::Never);
     }

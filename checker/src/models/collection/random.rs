@@ -1,7 +1,7 @@
 //! Reference implementation of queues, priority queues and stacks, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -33,11 +33,11 @@ pub struct Collection {
 }
 
 impl Spec for Collection {
-    fn model(&self) -> AnyModel {
+    fn model(&self) -> Model {
         match self.next {
-            Next::Oldest => Model::Queue.any(),
-            Next::Smallest => Model::PriorityQueue.any(),
-            Next::Newest => Model::Stack.any(),
+            Next::Oldest => Model::Queue,
+            Next::Smallest => Model::PriorityQueue,
+            Next::Newest => Model::Stack,
         }
     }
 

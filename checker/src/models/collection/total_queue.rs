@@ -272,7 +272,7 @@ mod tests {
             promises,
             ..Settings::default()
         };
-        let analysis = settings.check(&history(operations), model)?;
+        let analysis = model.check(&history(operations), &settings)?;
         assert_eq!(analysis.verdict == Verdict::Valid, analysis.violations.is_empty());
         Ok(analysis
             .violations

@@ -1,7 +1,7 @@
 //! Reference implementation of a counter, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -22,8 +22,8 @@ pub struct Counter {
 }
 
 impl Spec for Counter {
-    fn model(&self) -> AnyModel {
-        Model::Counter.any()
+    fn model(&self) -> Model {
+        Model::Counter
     }
 
     fn initial(&self) -> Value {

@@ -1,6 +1,6 @@
 //! Custom models that choose between states, and that fail.
 
-use crate::{AnyCheckError, AnyModel, Settings, StateMachine, Step, Verdict};
+use crate::{CheckError, Model, Settings, StateMachine, Step, Verdict};
 use history::History;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -32,8 +32,8 @@ impl StateMachine for Coin {
     }
 }
 
-fn coin(is_look_pure: bool) -> AnyModel {
-    AnyModel::custom(&format!("coin-{}", 1), Coin { is_look_pure })
+fn coin(is_look_pure: bool) -> Model {
+    Model::custom(&format!("coin-{}", 1), Coin { is_look_pure })
 }
 
 /// Consecutive operations, each as its function and result.
@@ -56,7 +56,7 @@ fn an_order_is_legal_while_some_state_remains() {
     let history = history(&[("toss", "null"), ("look", "1"), ("look", "0")]);
     let analysis = model.check(&history, &settings).unwrap();
     assert_eq!((analysis.model, analysis.verdict), (model, Verdict::Invalid));
-    assert_eq!((model.name(), model.variant()), ("coin-1", None));
+    assert_eq!(model.name(), "coin-1");
     let events = model.counterexample_events(&history, &settings, &analysis.violations[0]);
     let lines = events.unwrap().into_iter().map(|event| json!(event).to_string());
     let exported = history::read_bytes(Vec::from_iter(lines).join("\n").as_bytes()).unwrap();
@@ -74,7 +74,7 @@ fn a_model_that_fails_gives_an_error_and_no_verdict() {
     ] {
         let result = model.check(&history(&[("look", "0"), (f, "null")]), &Settings::default());
         assert!(
-            matches!(&result, Err(AnyCheckError::Model { problem, .. }) if problem.contains(expected)),
+            matches!(&result, Err(CheckError::Model { problem, .. }) if problem.contains(expected)),
             "{result:?}"
         );
     }
@@ -108,7 +108,7 @@ fn a_check_ends_without_a_time_limit_if_every_order_has_another_state() {
         }
     }
     let history = history::read_bytes(lines.as_bytes()).unwrap();
-    let analysis = AnyModel::custom("log", Log).check(&history, &Settings::default());
+    let analysis = Model::custom("log", Log).check(&history, &Settings::default());
     let analysis = analysis.unwrap();
     assert_eq!(
         (analysis.verdict, analysis.violations.len()),
@@ -198,7 +198,7 @@ fn soak_the_operation_with_the_wrong_result_is_named_after_few_requests() {
     for seed in 0..10 {
         let (history, wrong) = accounts_with_wrong_result(seed);
         let (accounts, settings) = (Accounts::default(), Settings::default());
-        let model = AnyModel::custom("accounts", accounts.clone());
+        let model = Model::custom("accounts", accounts.clone());
         let violation = &model.check(&history, &settings).unwrap().violations[0];
         let refused = violation.frontier.as_ref().unwrap().next[0].fails_at;
         assert_eq!(violation.core[refused].operation, wrong, "seed {seed}");
@@ -224,7 +224,7 @@ fn a_stale_read_is_explained_by_the_states_since_it_was_right() {
         ("read", second),
         ("read", first),
     ]);
-    let analysis = AnyModel::custom("accounts", Accounts::default()).check(&history, &Settings::default());
+    let analysis = Model::custom("accounts", Accounts::default()).check(&history, &Settings::default());
     let violation = &analysis.unwrap().violations[0];
     assert_eq!(
         Vec::from_iter(violation.core.iter().map(|it| it.operation)),
@@ -258,8 +258,7 @@ fn a_stale_read_is_recognised_in_any_order_of_concurrent_updates() {
             format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":{value}}}"#)
         };
         let history = history::read_bytes(events.map(line).join("\n").as_bytes()).unwrap();
-        let analysis =
-            AnyModel::custom("accounts", Accounts::default()).check(&history, &Settings::default());
+        let analysis = Model::custom("accounts", Accounts::default()).check(&history, &Settings::default());
         let frontier = analysis.unwrap().violations.remove(0).frontier.unwrap();
         assert_eq!(frontier.states[0].as_deref(), Some(stale));
     }
@@ -289,7 +288,7 @@ impl StateMachine for Members {
 }
 
 /// Checks a set that gets 200 members and then misses one. Also returns the number of requests.
-fn check_missed_member(settings: &Settings) -> (crate::AnyAnalysis, usize) {
+fn check_missed_member(settings: &Settings) -> (crate::Analysis, usize) {
     let additions = (0..200).map(|number| ("add", 1000 + number * 37 % 200));
     let mut lines = String::new();
     for (f, member) in additions.chain([("contains", 1150)]) {
@@ -301,7 +300,7 @@ fn check_missed_member(settings: &Settings) -> (crate::AnyAnalysis, usize) {
         }
     }
     let requests = Arc::new(AtomicUsize::new(0));
-    let model = AnyModel::custom("members", Members(Arc::clone(&requests)));
+    let model = Model::custom("members", Members(Arc::clone(&requests)));
     let analysis = model
         .check(&history::read_bytes(lines.as_bytes()).unwrap(), settings)
         .unwrap();

@@ -17,7 +17,6 @@ pub trait TextMachine: Send + Sync + 'static {
 
 /// The beginning of a check.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Start {
     /// The state before the first operation.
     pub state: String,
@@ -34,7 +33,6 @@ impl Start {
 
 /// An operation in a state.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Request<'a> {
     /// The state before the operation.
     pub state: &'a str,
@@ -58,7 +56,6 @@ pub struct Request<'a> {
 
 /// The effect of an operation.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Response {
     /// The possible states after the operation; none if the machine refuses it.
     pub states: Vec<String>,

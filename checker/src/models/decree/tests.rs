@@ -3,7 +3,7 @@
 
 use super::NULL_PROPOSED;
 use crate::proof::argument;
-use crate::{CheckError, Model, ReasonKind, SpanKind, Verdict, check, witness};
+use crate::{CheckError, Model, ReasonKind, SpanKind, Verdict, check};
 use history::{Event, EventType, Header, History, Operation, Outcome, Value, Writer, read_bytes};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -82,7 +82,7 @@ fn every_algorithm_explains_the_same_contradiction() {
         algorithm: crate::Algorithm::Search,
         ..crate::Settings::default()
     };
-    let analysis = settings.check(&history(&script), Model::Decree).unwrap();
+    let analysis = Model::Decree.check(&history(&script), &settings).unwrap();
     assert_eq!(analysis.violations[0].sentence, violation_of(&script).sentence);
 }
 
@@ -182,7 +182,13 @@ fn a_proposal_may_win_long_after_its_timeout() {
     ];
     let history = history(&script);
     assert_eq!(check(&history, Model::Decree).unwrap().verdict, Verdict::Valid);
-    assert_eq!(witness(&history, Model::Decree, 0).unwrap().unwrap(), [1, 0, 2]);
+    assert_eq!(
+        Model::Decree
+            .witness(&history, &crate::Settings::default(), 0)
+            .unwrap()
+            .unwrap(),
+        [1, 0, 2]
+    );
 }
 
 #[test]
@@ -474,7 +480,7 @@ fn nodes_with_their_own_values_must_only_agree() {
                 algorithm,
                 ..crate::Settings::default()
             };
-            let analysis = settings.check(&history, Model::Decree).unwrap();
+            let analysis = Model::Decree.check(&history, &settings).unwrap();
             assert_eq!(analysis.verdict == Verdict::Valid, analysis.violations.is_empty());
             analysis.violations.first().map(|violation| violation.code)
         });

@@ -5,19 +5,19 @@
 
 use super::definition::kinds;
 use super::{SumBounds, final_reads, is_read, result};
+use crate::model::Task;
 use crate::objects::findings::findings;
 use crate::proof::format::{plain, through};
 use crate::proof::parts;
 use crate::search::groups::Groups;
 use crate::verdict::sentence;
 use crate::{Analysis, Diagnoses, Diagnosis, Evidence, Family, Fate, KeyCounts, Violation};
-use crate::{AnyAnalysis, model::Task};
 use history::History;
 use std::ops::RangeInclusive;
 use std::time::Instant;
 
 /// Checks every final read on its own. The history contains only operations of a counter.
-pub(super) fn check(task: Task<'_>, diagnoses: &mut Diagnoses) -> AnyAnalysis {
+pub(super) fn check(task: Task<'_>, diagnoses: &mut Diagnoses) -> Analysis {
     let history = task.history;
     let (finals, by_key) = (final_reads(history), Groups::by_key(history));
     let (mut violations, mut largest_key_ops) = (Vec::new(), 0);

@@ -12,7 +12,7 @@ use crate::models::counter::result;
 use crate::proof::format::plain;
 use crate::search::groups::Groups;
 use crate::verdict::severity;
-use crate::{Analysis, AnyAnalysis, Diagnoses, Diagnosis, Evidence, Fate, KeyCounts};
+use crate::{Analysis, Diagnoses, Diagnosis, Evidence, Fate, KeyCounts};
 use history::replicas::{Outages, Replica};
 use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, Operation, Outcome, Value};
@@ -24,12 +24,7 @@ const RESOLVED_NS: u64 = 5 * CATCH_UP_NS;
 const ALL_AGREE: &str = "Eventually all nodes show the same updates.";
 
 /// Adds a violation to `analysis` for each otherwise valid object on which nodes diverged.
-pub(super) fn add(
-    object: &Eventual,
-    history: &History,
-    analysis: &mut AnyAnalysis,
-    diagnoses: &mut Diagnoses,
-) {
+pub(super) fn add(object: &Eventual, history: &History, analysis: &mut Analysis, diagnoses: &mut Diagnoses) {
     let is_update = |it: &&Operation| !is_read(history, it) && it.outcome != Outcome::Fail;
     let updates = || history.operations.iter().filter(is_update);
     // Reads from this time on are final.

@@ -1,16 +1,16 @@
 //! Time until elements are visible everywhere: Jepsen's *stable latency* (`set-full`).
 
 use super::with_set_functions;
-use crate::models::set::{Set, definition::SET};
+use crate::models::set::Set;
 use crate::verdict::elements::Latencies;
-use crate::{AnyModel, Settings};
+use crate::{Model, Settings};
 use history::History;
 
 /// Statistics over all stable elements: the time from when an element became known to the invocation of the
 /// last read that missed it, or 0 if no read did. `None` if there is no stable element.
 pub fn stable_latencies(history: &History) -> Option<Latencies> {
     let history = with_set_functions(history);
-    let is_set = AnyModel(&SET).accepts(&history);
+    let is_set = Model::Set.accepts(&history);
     is_set.then(|| Set::new(&history, &Settings::default()).ok()?.stable_latencies())?
 }
 

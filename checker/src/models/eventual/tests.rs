@@ -160,12 +160,8 @@ fn an_impossible_sum_is_reported_with_its_bounds() {
     );
     assert_eq!(violation.core[0].operation, 4, "the second read");
     assert_eq!((analysis.keys.invalid, analysis.keys.total), (1, 1));
-    let proof = crate::counterexample_events(
-        &history,
-        Model::EventualCounter,
-        &crate::Options::default(),
-        violation,
-    );
+    let proof =
+        Model::EventualCounter.counterexample_events(&history, &crate::Settings::default(), violation);
     assert!(proof.is_ok_and(|events| !events.is_empty()));
 }
 

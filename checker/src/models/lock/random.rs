@@ -1,7 +1,7 @@
 //! Reference implementation of locks with owners, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -38,11 +38,11 @@ impl Lock {
 }
 
 impl Spec for Lock {
-    fn model(&self) -> AnyModel {
+    fn model(&self) -> Model {
         match (self.reentrant, self.fenced) {
-            (true, _) => Model::ReentrantMutex.any(),
-            (_, true) => Model::FencedLock.any(),
-            _ => Model::OwnedMutex.any(),
+            (true, _) => Model::ReentrantMutex,
+            (_, true) => Model::FencedLock,
+            _ => Model::OwnedMutex,
         }
     }
 

@@ -37,14 +37,14 @@ fn settings(lease_s: Option<u64>) -> Settings {
 /// The code of the violation, if there is one. The general search has to agree.
 fn violation(model: Model, script: &str, settings: Settings) -> Option<&'static str> {
     let history = history(script);
-    let analysis = settings.check(&history, model).unwrap();
+    let analysis = model.check(&history, &settings).unwrap();
     let by_search = Settings {
         algorithm: Algorithm::Search,
         ..settings.clone()
     };
-    let second = by_search.check(&history, model).unwrap();
+    let second = model.check(&history, &by_search).unwrap();
     assert_eq!(analysis.verdict, second.verdict, "{script}");
-    let orders = settings.witnesses(&history, model).unwrap();
+    let orders = model.witnesses(&history, &settings).unwrap();
     assert_eq!(orders.len() == 1, analysis.verdict == Verdict::Valid, "{script}");
     analysis.violations.first().map(|violation| violation.code)
 }

@@ -1,7 +1,7 @@
 //! Reference implementation of a max register, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -14,8 +14,8 @@ compare! {
 pub struct MaxRegister;
 
 impl Spec for MaxRegister {
-    fn model(&self) -> AnyModel {
-        Model::MaxRegister.any()
+    fn model(&self) -> Model {
+        Model::MaxRegister
     }
 
     fn initial(&self) -> Value {

@@ -2,10 +2,9 @@
 
 use super::MultiRegister;
 use crate::model::{Definition, Inference};
-use crate::models::transactions::definition::RW_REGISTER;
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family};
+use crate::{Capability, Family, Model};
 
 pub(crate) static MULTI_REGISTER: Definition = Definition {
     names: &["multi-register"],
@@ -13,7 +12,7 @@ pub(crate) static MULTI_REGISTER: Definition = Definition {
     noun: "store",
     capabilities: &[Capability::InitialValue, Capability::Transactions],
     functions: Some(&["txn"]),
-    for_isolation_level: Some(AnyModel(&RW_REGISTER)),
+    for_isolation_level: Some(Model::RwRegister),
     kinds: &[kinds::ALL],
     inference: Inference::ByOperations,
     ..Definition::new(object!(MultiRegister))

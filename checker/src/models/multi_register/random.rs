@@ -1,7 +1,7 @@
 //! Reference implementation of two registers with transactions, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, WithInitial, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -19,8 +19,8 @@ pub struct MultiRegister {
 }
 
 impl Spec for MultiRegister {
-    fn model(&self) -> AnyModel {
-        Model::MultiRegister.any()
+    fn model(&self) -> Model {
+        Model::MultiRegister
     }
 
     fn initial(&self) -> Value {

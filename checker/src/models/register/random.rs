@@ -1,7 +1,7 @@
 //! Reference implementation of a register, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, WithInitial, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -28,8 +28,8 @@ pub struct CasRegister {
 }
 
 impl Spec for CasRegister {
-    fn model(&self) -> AnyModel {
-        Model::CasRegister.any()
+    fn model(&self) -> Model {
+        Model::CasRegister
     }
 
     fn strict_fail(&self) -> bool {
@@ -77,8 +77,8 @@ pub struct UniqueRegister {
 }
 
 impl Spec for UniqueRegister {
-    fn model(&self) -> AnyModel {
-        Model::CasRegister.any()
+    fn model(&self) -> Model {
+        Model::CasRegister
     }
 
     fn strict_fail(&self) -> bool {
@@ -126,8 +126,8 @@ impl Spec for UniqueRegister {
 pub struct KeyValue;
 
 impl Spec for KeyValue {
-    fn model(&self) -> AnyModel {
-        Model::CasRegister.any()
+    fn model(&self) -> Model {
+        Model::CasRegister
     }
 
     fn initial(&self) -> Value {

@@ -30,7 +30,7 @@ pub(super) fn generate(
     let values = rng.random_range(2..=6);
     let strict = rng.random_bool(0.3);
     let mut calls = Calls::new();
-    let mut pending: Vec<Option<(crate::call::Invoked, Op, Option<Response>)>> = vec![None; clients];
+    let mut pending: Vec<Option<(crate::Invoked, Op, Option<Response>)>> = vec![None; clients];
     let mut abandoned = Vec::new();
     let mut state = Value::NULL;
     let apply = |state: &mut Value, op: Op| match op {
@@ -307,7 +307,7 @@ fn a_pending_write_does_not_replace_an_unknown_swap_to_the_same_value() {
 }
 
 mod sentences {
-    use crate::{Analysis, Model, Options, Verdict, check_with};
+    use crate::{Analysis, Model, Settings, Verdict};
 
     /// Checks events "process type function value", 1 ms apart, on the key x.
     fn analysis(events: &str, strict_fail: bool) -> Analysis {
@@ -322,11 +322,11 @@ mod sentences {
             );
         }
         let history = history::read_bytes(lines.as_bytes()).unwrap();
-        let options = Options {
+        let options = Settings {
             strict_fail,
-            ..Options::default()
+            ..Settings::default()
         };
-        check_with(&history, Model::CasRegister, &options).unwrap()
+        Model::CasRegister.check(&history, &options).unwrap()
     }
 
     fn explain(events: &str) -> (&'static str, String) {

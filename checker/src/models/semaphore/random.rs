@@ -1,7 +1,7 @@
 //! Reference implementation of semaphores and mutexes, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -25,10 +25,10 @@ pub struct Semaphore {
 }
 
 impl Spec for Semaphore {
-    fn model(&self) -> AnyModel {
+    fn model(&self) -> Model {
         match self.permits {
-            1 => Model::Mutex.any(),
-            _ => Model::Semaphore.any(),
+            1 => Model::Mutex,
+            _ => Model::Semaphore,
         }
     }
 

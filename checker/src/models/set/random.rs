@@ -1,7 +1,7 @@
 //! Reference implementation of a set, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -71,8 +71,8 @@ fn wrong_result(f: &str, argument: &Value, has_results: bool, rng: &mut ChaCha8R
 }
 
 impl Spec for Set {
-    fn model(&self) -> AnyModel {
-        Model::Set.any()
+    fn model(&self) -> Model {
+        Model::Set
     }
 
     fn initial(&self) -> Value {
@@ -120,8 +120,8 @@ impl Spec for Set {
 pub struct SomeResults;
 
 impl Spec for SomeResults {
-    fn model(&self) -> AnyModel {
-        Model::Set.any()
+    fn model(&self) -> Model {
+        Model::Set
     }
 
     fn initial(&self) -> Value {

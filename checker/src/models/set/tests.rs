@@ -3,7 +3,7 @@
 
 use crate::objects::check;
 use crate::tests::script::{Line, assert_violation, history, is_legal, violation};
-use crate::{Budget, CheckError, Limits, Model, Options, Settings, Verdict, check, check_with};
+use crate::{Budget, CheckError, Limits, Model, Settings, Verdict, check};
 
 const SET: Model = Model::Set;
 
@@ -222,14 +222,14 @@ fn the_memory_limit_holds_on_a_large_set() {
 {"process":0,"type":"ok","f":"read","value":[]}
 "#;
     let history = history::read_bytes(text.as_bytes()).unwrap();
-    let options = Options {
+    let options = Settings {
         limits: Limits {
             time: None,
             memory_bytes: Some(100_000),
         },
-        ..Options::default()
+        ..Settings::default()
     };
-    let analysis = check_with(&history, SET, &options).unwrap();
+    let analysis = SET.check(&history, &options).unwrap();
     assert_eq!(analysis.verdict, Verdict::Unknown);
     assert!(analysis.stats.peak_bytes > 100_000);
 }

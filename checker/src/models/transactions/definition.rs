@@ -2,9 +2,8 @@
 
 use super::Transactions;
 use crate::model::{Definition, Inference};
-use crate::models::{append::definition::APPEND, multi_register::definition::MULTI_REGISTER};
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family, Scope, Severity};
+use crate::{Capability, Family, Model, Scope, Severity};
 use isolation::{DataType, Level};
 
 pub(crate) static READ_UNCOMMITTED: Definition = Definition {
@@ -14,7 +13,7 @@ pub(crate) static READ_UNCOMMITTED: Definition = Definition {
     property: "read uncommitted",
     capabilities: &[Capability::Anomalies, Capability::InitialValue],
     functions: Some(&["txn"]),
-    for_isolation_level: Some(AnyModel(&RW_REGISTER)),
+    for_isolation_level: Some(Model::RwRegister),
     kinds: &[kinds::ALL],
     ..Definition::new(&Transactions {
         data: DataType::Registers,
@@ -45,15 +44,15 @@ pub(crate) static LIST_APPEND: Definition = Definition {
         Capability::WholeDatabase,
     ],
     functions: Some(&["txn"]),
-    for_history: |history| history.function("txn").is_none().then_some(AnyModel(&APPEND)),
+    for_history: |history| history.function("txn").is_none().then_some(Model::Append),
     // The rule infers `rw-register` too, if each value is written once.
     inference: Inference::Decisive {
         rank: 1,
         choose: |history| {
-            Some(AnyModel(match isolation::data_type(history)? {
-                DataType::Lists => &LIST_APPEND,
-                DataType::Registers => &RW_REGISTER,
-            }))
+            Some(match isolation::data_type(history)? {
+                DataType::Lists => Model::ListAppend,
+                DataType::Registers => Model::RwRegister,
+            })
         },
     },
     kinds: &[kinds::ALL],
@@ -77,7 +76,7 @@ pub(crate) static RW_REGISTER: Definition = Definition {
     ],
     functions: Some(&["txn"]),
     // Unlike this model, `multi-register` allows transactions to write the initial value again.
-    for_initial_value: Some(AnyModel(&MULTI_REGISTER)),
+    for_initial_value: Some(Model::MultiRegister),
     kinds: &[kinds::ALL],
     ..Definition::new(&Transactions {
         data: DataType::Registers,

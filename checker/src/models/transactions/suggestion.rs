@@ -3,7 +3,7 @@
 use super::definition::kinds;
 use crate::model::initial::{add_hint, as_argument, valid_hint};
 use crate::verdict::sentence;
-use crate::{AnyAnalysis, Verdict, Violation};
+use crate::{Analysis, Verdict, Violation};
 use history::{History, Operation, transaction};
 use rustc_hash::FxHashSet;
 
@@ -11,8 +11,8 @@ use rustc_hash::FxHashSet;
 /// the check with another history.
 pub(crate) fn suggest(
     history: &History,
-    analysis: &mut AnyAnalysis,
-    check: &dyn Fn(&History) -> Option<AnyAnalysis>,
+    analysis: &mut Analysis,
+    check: &dyn Fn(&History) -> Option<Analysis>,
 ) {
     if let Some(hint) = hint(history, &analysis.violations, check) {
         add_hint(
@@ -29,7 +29,7 @@ fn is_unwritten(violation: &Violation) -> bool {
 fn hint(
     history: &History,
     violations: &[Violation],
-    check: &dyn Fn(&History) -> Option<AnyAnalysis>,
+    check: &dyn Fn(&History) -> Option<Analysis>,
 ) -> Option<String> {
     let first = violations.iter().find(|violation| is_unwritten(violation))?;
     let reader = first

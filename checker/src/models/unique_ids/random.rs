@@ -1,7 +1,7 @@
 //! Reference implementation of a generator of unique ids, for randomized tests.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -14,8 +14,8 @@ compare! {
 pub struct UniqueIds;
 
 impl Spec for UniqueIds {
-    fn model(&self) -> AnyModel {
-        Model::UniqueIds.any()
+    fn model(&self) -> Model {
+        Model::UniqueIds
     }
 
     fn initial(&self) -> Value {

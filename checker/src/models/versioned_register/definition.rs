@@ -8,7 +8,7 @@ use crate::models::register;
 use crate::models::register::results::{CAS, DELETE, WRITE};
 use crate::objects::checker::object;
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, Family, Severity};
+use crate::{Capability, Family, Model, Severity};
 
 pub(crate) static VERSIONED_REGISTER: Definition = Definition {
     names: &["versioned-register"],
@@ -31,7 +31,7 @@ pub(crate) static VERSIONED_REGISTER: Definition = Definition {
     // A plain register would take each result of a read for a value that was never written.
     inference: Inference::Decisive {
         rank: 2,
-        choose: |history| is_versioned(history).then_some(AnyModel(&VERSIONED_REGISTER)),
+        choose: |history| is_versioned(history).then_some(Model::VersionedRegister),
     },
     kinds: &[kinds::ALL, register::definition::kinds::ALL],
     ..Definition::new(object!(VersionedRegister))

@@ -3,8 +3,8 @@
 //! Its state is `[value, versions]`, where `versions` is the set of all versions that the register may have,
 //! as a bit mask. It does not use the checker's lower bounds.
 
+use crate::Model;
 use crate::tests::random::{Response, Spec, compare};
-use crate::{AnyModel, Model};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
@@ -70,8 +70,8 @@ fn update(state: &Value, f: &str, argument: &Value) -> Option<(Value, u64)> {
 }
 
 impl Spec for Versioned {
-    fn model(&self) -> AnyModel {
-        Model::VersionedRegister.any()
+    fn model(&self) -> Model {
+        Model::VersionedRegister
     }
 
     fn initial(&self) -> Value {

@@ -5,7 +5,7 @@ use crate::model::results::{ALWAYS, updates};
 use crate::model::{Definition, Inference};
 use crate::models::register::results::{DELETE, WRITE};
 use crate::verdict::kind::declare_kinds;
-use crate::{AnyModel, Capability, CheckError, Family, Scope, Severity};
+use crate::{Capability, CheckError, Family, Model, Scope, Severity};
 use history::{History, Operation};
 
 pub(crate) static WATCH: Definition = Definition {
@@ -20,7 +20,7 @@ pub(crate) static WATCH: Definition = Definition {
     // The operations alone would also fit a register.
     inference: Inference::Decisive {
         rank: 0,
-        choose: |history| (!history.subscriptions.is_empty()).then_some(AnyModel(&WATCH)),
+        choose: |history| (!history.subscriptions.is_empty()).then_some(Model::Watch),
     },
     kinds: &[kinds::ALL],
     ..Definition::new(&Anomalies {

@@ -85,7 +85,7 @@ fn a_promise_that_was_not_given_cannot_be_broken() {
     let history = read(&lines);
     let mut settings = Settings::default();
     assert_eq!(
-        settings.check(&history, Model::Watch).unwrap().verdict,
+        Model::Watch.check(&history, &settings).unwrap().verdict,
         Verdict::Invalid
     );
     settings.promises.events = Some(vec![
@@ -93,7 +93,7 @@ fn a_promise_that_was_not_given_cannot_be_broken() {
         history::EventPromise::Unique,
     ]);
     assert_eq!(
-        settings.check(&history, Model::Watch).unwrap().verdict,
+        Model::Watch.check(&history, &settings).unwrap().verdict,
         Verdict::Valid
     );
 }
@@ -121,7 +121,7 @@ fn per_key_revisions_are_compared_per_key() {
                 r#"{{"process":9,"type":"event","f":"write","key":"{key}","value":{value},"revision":{revision}}}"#
             ));
         }
-        settings.check(&read(&lines), Model::Watch).unwrap().verdict
+        Model::Watch.check(&read(&lines), &settings).unwrap().verdict
     };
     assert_eq!(verdict([7, 1, 8, 2]), Verdict::Valid);
     assert_eq!(verdict([7, 2, 8, 1]), Verdict::Invalid);

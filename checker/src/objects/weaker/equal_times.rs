@@ -8,7 +8,7 @@ use super::problem::Objects;
 use super::{counterexample, verify};
 use crate::consistency::process_order::{Entry, RealTime};
 use crate::objects::job::Job;
-use crate::{Analysis, AnyAnalysis, CheckError, Consistency, KeyCounts, Limit, Verdict};
+use crate::{Analysis, CheckError, Consistency, KeyCounts, Limit, Verdict};
 use history::{History, NEVER, Operation};
 use rustc_hash::FxHashMap;
 
@@ -31,7 +31,7 @@ pub(crate) fn has_overlapping_process(history: &History) -> bool {
 
 /// Revises an analysis in which all objects are linearizable, if the events do not state the order of each
 /// process.
-pub(crate) fn revise(job: &Job<'_>, analysis: &mut AnyAnalysis) -> Result<(), CheckError> {
+pub(crate) fn revise(job: &Job<'_>, analysis: &mut Analysis) -> Result<(), CheckError> {
     let is_linearizable =
         (analysis.consistency, analysis.verdict) == (Consistency::Linearizable, Verdict::Valid);
     if !is_linearizable || !has_overlapping_process(job.history) {

@@ -11,14 +11,14 @@ use crate::objects::check::KeyVerdict;
 use crate::objects::job::Job;
 use crate::objects::violations::explanation_budget;
 use crate::verdict::sentence;
-use crate::{Analysis, AnyAnalysis, Budget, CheckError, Diagnoses, KeyCounts, Limit, SearchResult};
+use crate::{Analysis, Budget, CheckError, Diagnoses, KeyCounts, Limit, SearchResult};
 use std::time::Duration;
 
 const RULE: &str = "Updates are linearizable, and each read returns a current or concurrent state.";
 /// Time for the first explanation if the verdict used up the time limit.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
-pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<AnyAnalysis, CheckError> {
+pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<Analysis, CheckError> {
     let (mut contradictions, mut undecided) = (Vec::new(), Vec::new());
     for key in job.keys() {
         match job.watched(key, |all| check_key(job, key, all))? {

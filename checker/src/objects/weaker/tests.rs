@@ -24,8 +24,8 @@ fn settings(consistency: Consistency) -> Settings {
 }
 
 fn check(operations: &[Operation], model: Model, consistency: Consistency) -> Analysis {
-    settings(consistency)
-        .check(&history(operations, model), model)
+    model
+        .check(&history(operations, model), &settings(consistency))
         .unwrap()
 }
 
@@ -119,9 +119,9 @@ fn verdicts_and_counterexamples_match_brute_force() {
             );
             *counts.entry((consistency.name(), is_valid)).or_default() += 1;
             for violation in &analysis.violations {
-                let events = settings(consistency).counterexample_events(
+                let events = model.counterexample_events(
                     &history(&operations, model),
-                    model,
+                    &settings(consistency),
                     violation,
                 );
                 let lines = events
@@ -129,7 +129,7 @@ fn verdicts_and_counterexamples_match_brute_force() {
                     .into_iter()
                     .map(|event| serde_json::to_string(&event).unwrap() + "\n");
                 let exported = history::read_bytes(lines.collect::<String>().as_bytes()).unwrap();
-                let verdict = settings(consistency).check(&exported, model).unwrap().verdict;
+                let verdict = model.check(&exported, &settings(consistency)).unwrap().verdict;
                 assert_eq!(verdict, Verdict::Invalid, "exported; {about}");
                 if consistency.is_compositional() {
                     continue;
@@ -203,7 +203,7 @@ fn a_check_that_reaches_a_limit_is_unknown() {
     for consistency in WEAKER {
         let mut settings = settings(consistency);
         settings.limits.time = Some(std::time::Duration::ZERO);
-        let analysis = settings.check(&history(&operations, Model::CasRegister), Model::CasRegister);
+        let analysis = Model::CasRegister.check(&history(&operations, Model::CasRegister), &settings);
         assert_eq!(analysis.unwrap().verdict, Verdict::Unknown, "{consistency}");
     }
 }
@@ -263,7 +263,7 @@ fn a_violation_of_regularity_states_only_the_rule_of_regularity() {
                 consistency,
                 ..Settings::default()
             };
-            let violation = settings.check(&history, model).unwrap().violations.remove(0);
+            let violation = model.check(&history, &settings).unwrap().violations.remove(0);
             let rules = violation.detail.iter().filter_map(|it| crate::expected_rule(it));
             rules.map(str::to_owned).collect()
         };

@@ -14,7 +14,7 @@ use super::{counterexample, verify};
 use crate::consistency::process_order::{Entry, Failure, RealTime};
 use crate::objects::check::KeyVerdict;
 use crate::objects::job::Job;
-use crate::{AnyAnalysis, Budget, CheckError, Consistency, KeyCounts, Violation};
+use crate::{Analysis, Budget, CheckError, Consistency, KeyCounts, Violation};
 
 const TIMELY: RealTime = RealTime::BeforeUpdates { slack: 0 };
 /// For sequential consistency, the numbers of events by which updates may be late in further attempts.
@@ -33,7 +33,7 @@ enum Proof {
     Undecided,
 }
 
-pub(super) fn decide(job: &Job<'_>) -> Result<AnyAnalysis, CheckError> {
+pub(super) fn decide(job: &Job<'_>) -> Result<Analysis, CheckError> {
     // The history counts as one object.
     let analysis = |algorithm: &str, violations: Vec<Violation>, unknown| {
         let keys = KeyCounts::new(job.keys().len().min(1), violations.len(), unknown);

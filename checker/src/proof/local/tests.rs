@@ -10,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 type RegisterCall = Call<Option<u8>, u8>;
 
 /// A call that has not completed, with its input and its response.
-type Pending = (crate::call::Invoked, Option<u8>, Option<u8>);
+type Pending = (crate::Invoked, Option<u8>, Option<u8>);
 
 /// Calls on a simulated register with three values. Some outcomes are unknown, and some reads are wrong.
 fn random_calls(rng: &mut ChaCha8Rng) -> Calls<Option<u8>, u8> {

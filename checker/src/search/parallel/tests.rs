@@ -109,7 +109,7 @@ fn the_first_malformed_key_is_reported() {
         .map(|key| line(key, "invoke") + &line(key, "ok"))
         .collect();
     let history = history::read_bytes(lines.as_bytes()).unwrap();
-    let error = with_threads(4, || Settings::default().check(&history, Model::Queue)).unwrap_err();
+    let error = with_threads(4, || Model::Queue.check(&history, &Settings::default())).unwrap_err();
     assert!(error.to_string().starts_with("event 0:"), "{error}");
 }
 

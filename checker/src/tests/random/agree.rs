@@ -4,7 +4,7 @@ use super::sizes::Sizes;
 use super::spec::Spec;
 use super::{brute, generate, histories, history_of, rng_of, seed};
 use crate::proof::argument::is_cycle;
-use crate::{Algorithm, CoreOperation, Label, Options, Relaxation, Shrink, Verdict, Violation};
+use crate::{Algorithm, CoreOperation, Label, Relaxation, Settings, Shrink, Verdict, Violation};
 use history::{Event, History, Operation, Outcome};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -15,10 +15,10 @@ use rayon::prelude::*;
 const THOROUGH_EVERY: u64 = 8;
 
 /// The options for the histories of an object.
-pub fn options(spec: &dyn Spec) -> Options {
-    Options {
+pub fn options(spec: &dyn Spec) -> Settings {
+    Settings {
         strict_fail: spec.strict_fail(),
-        ..Options::default()
+        ..Settings::default()
     }
 }
 
@@ -50,7 +50,7 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
     let (history, options) = (history_of(spec, &events), options(spec));
     let analysis = spec
         .model()
-        .check(&history, &options.into())
+        .check(&history, &options)
         .unwrap_or_else(|error| panic!("{context}: {error}\n{}", generate::show(&events)));
     let verdict = if brute::is_legal(spec, &history) {
         Verdict::Valid
@@ -64,11 +64,11 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
         generate::show(&events)
     );
     if number.is_multiple_of(THOROUGH_EVERY) {
-        let by_search = Options {
+        let by_search = Settings {
             algorithm: Algorithm::Search,
-            ..options
+            ..options.clone()
         };
-        let second = spec.model().check(&history, &by_search.into()).unwrap();
+        let second = spec.model().check(&history, &by_search).unwrap();
         assert_eq!(
             second.verdict,
             verdict,
@@ -86,7 +86,7 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
     assert!(is_cycle(&violation.reasons), "no cycle: {}", shown());
     let counterexample = spec
         .model()
-        .counterexample_events(&history, &options.into(), violation)
+        .counterexample_events(&history, &options, violation)
         .unwrap();
     assert!(
         !brute::is_legal(spec, &super::history(&counterexample)),
@@ -141,7 +141,7 @@ fn parts_are_legal(context: &str, spec: &dyn Spec, history: &History, rng: &mut 
     };
     let events = spec
         .model()
-        .counterexample_events(history, &options(spec).into(), &part)
+        .counterexample_events(history, &options(spec), &part)
         .unwrap();
     assert!(
         brute::is_legal(spec, &super::history(&events)),

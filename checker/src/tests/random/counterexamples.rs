@@ -6,7 +6,7 @@
 use super::sizes::Sizes;
 use super::spec::Spec;
 use super::{agree, brute, explanations, generate, histories, history_of, rng_of};
-use crate::{Options, Verdict, Violation};
+use crate::{Settings, Verdict, Violation};
 use history::{Event, History};
 use rayon::prelude::*;
 
@@ -22,7 +22,7 @@ const SEED: u64 = 11;
 
 /// The options of the checks. The low memory limit cuts short the search for weaker consistency models, which
 /// is not tested here.
-fn options(spec: &dyn Spec) -> Options {
+fn options(spec: &dyn Spec) -> Settings {
     const MEMORY_BYTES: usize = 4 << 20;
     let mut options = agree::options(spec);
     options.limits.memory_bytes = Some(MEMORY_BYTES);
@@ -50,7 +50,7 @@ pub fn of_longer_histories(name: &str, spec: &dyn Spec) {
     let random = |number| generate::random_with(spec, clients, operations, &mut rng_of(SEED, number));
     let is_legal = |history: &History| {
         // A semaphore has no verdict if no client states its number of permits.
-        let verdict = spec.model().check(history, &options(spec).into()).ok()?.verdict;
+        let verdict = spec.model().check(history, &options(spec)).ok()?.verdict;
         (verdict != Verdict::Unknown).then_some(verdict == Verdict::Valid)
     };
     let count = histories().max(super::LIVE_HISTORIES) * ILLEGAL / 100_000 / SHORT_PER_LONGER;
@@ -104,7 +104,7 @@ fn counterexample(
     };
     let analysis = spec
         .model()
-        .check(&history, &options.into())
+        .check(&history, &options)
         .unwrap_or_else(|error| panic!("{}", shown("no verdict", &error)));
     let violation = analysis.violations.first()?;
     let size = violation.core.len();
@@ -116,7 +116,7 @@ fn counterexample(
     let is_legal = |violation: &Violation| {
         let events = spec
             .model()
-            .counterexample_events(&history, &options.into(), violation)
+            .counterexample_events(&history, &options, violation)
             .unwrap();
         if events.is_empty() {
             Some(true)

@@ -3,7 +3,7 @@
 
 use super::spec::Spec;
 use super::{brute, history};
-use crate::{Label, Options, Reason, ReasonKind, SpanKind, Violation};
+use crate::{Label, Reason, ReasonKind, Settings, SpanKind, Violation};
 use history::{Event, History, Operation, Outcome};
 
 /// All orders are listed for cores up to this size.
@@ -16,7 +16,7 @@ const BRUTE_FORCE_MAX: usize = 12;
 pub fn agree(
     spec: &dyn Spec,
     history: &History,
-    options: &Options,
+    options: &Settings,
     violation: &Violation,
     shown: &dyn Fn() -> String,
 ) {
@@ -73,7 +73,7 @@ pub fn agree(
 fn check_reason(
     spec: &dyn Spec,
     history: &History,
-    options: &Options,
+    options: &Settings,
     violation: &Violation,
     reason: &Reason,
     shown: &dyn Fn() -> String,
@@ -97,7 +97,7 @@ fn check_reason(
     named.core.retain(|member| is_named(member.label));
     let events = spec
         .model()
-        .counterexample_events(history, &(*options).into(), &named)
+        .counterexample_events(history, options, &named)
         .unwrap();
     assert!(
         !brute::is_legal(spec, &super::history(&events)),
@@ -110,7 +110,7 @@ fn check_reason(
 fn check_orders(
     spec: &dyn Spec,
     history: &History,
-    options: &Options,
+    options: &Settings,
     violation: &Violation,
     core: &[&Operation],
     shown: &dyn Fn() -> String,
@@ -139,7 +139,7 @@ fn check_orders(
         .all(|member| member.answer_counts && core_outcome(history, member.operation) != Outcome::Info);
     let counterexample = (is_short && is_whole).then(|| {
         spec.model()
-            .counterexample_events(history, &(*options).into(), violation)
+            .counterexample_events(history, options, violation)
             .unwrap()
     });
     for failing in &violation.orders {

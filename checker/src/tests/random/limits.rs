@@ -29,14 +29,14 @@ pub fn never_make_a_verdict_wrong(spec: &dyn Spec) {
             let mut options = agree::options(spec);
             options.limits.memory_bytes = Some(MEMORY_BYTES);
             // A semaphore has no verdict if no client states its number of permits.
-            let Ok(reference) = spec.model().check(&history, &options.into()) else {
+            let Ok(reference) = spec.model().check(&history, &options) else {
                 return;
             };
             let little = 1 << rng.random_range(0..20);
             for (memory_bytes, time) in [(little, None), (0, None), (MEMORY_BYTES, Some(Duration::ZERO))] {
                 options.limits.memory_bytes = Some(memory_bytes);
                 options.limits.time = time;
-                let limited = spec.model().check(&history, &options.into()).unwrap();
+                let limited = spec.model().check(&history, &options).unwrap();
                 let context = format!(
                     "history {number}, {memory_bytes} bytes: {limited:#?}\n{}",
                     generate::show(&events)

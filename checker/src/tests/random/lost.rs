@@ -5,7 +5,7 @@
 //! implementation.
 
 use super::{Response, Spec, brute, generate, histories, history_of, rng_of, seed};
-use crate::{AnyModel, IsolationLevel, Model, Settings, Severity, Verdict};
+use crate::{IsolationLevel, Model, Settings, Severity, Verdict};
 use history::{Event, EventType, History};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -48,7 +48,7 @@ impl Case {
 
     /// Checks that the correct history is valid, and that the others have a finding at least as severe as
     /// `mildest`.
-    fn check(&self, model: AnyModel, mildest: Severity, history: impl Fn(&[Event]) -> History) {
+    fn check(&self, model: Model, mildest: Severity, history: impl Fn(&[Event]) -> History) {
         let settings = Settings {
             // A level that allows stale reads.
             isolation: IsolationLevel::Serializable,
@@ -182,7 +182,7 @@ fn a_lost_update_is_lost_data_in_models_without_a_reference_implementation() {
             Model::Decree => Severity::UpdateUndone,
             _ => Severity::DataLost,
         };
-        case.check(model.any(), mildest, super::history);
+        case.check(model, mildest, super::history);
     }
 }
 
@@ -202,13 +202,9 @@ fn every_model_has_a_reference_implementation_or_a_fixed_case() {
         objects.filter_map(|object| fs::read_to_string(object.unwrap().path().join("random.rs")).ok());
     let sources: String = sources.collect();
     let words: Vec<&str> = sources.split([' ', ',', '\n']).collect();
-    for model in AnyModel::all() {
-        // A model without a variant is named by its definition: `AnyModel(&DEQUE)`.
-        let word = match model.variant() {
-            Some(variant) => format!("Model::{variant:?}.any()"),
-            None => format!("AnyModel(&{})", model.name().to_uppercase().replace('-', "_")),
-        };
-        let is_other = others.iter().any(|other| model == *other);
+    for model in Model::ALL {
+        let word = format!("Model::{model:?}");
+        let is_other = others.contains(&model);
         assert!(words.contains(&word.as_str()) != is_other, "{}", model.name());
     }
 }

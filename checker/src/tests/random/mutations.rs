@@ -7,7 +7,7 @@
 use super::generate::{event, random, show};
 use super::spec::Spec;
 use super::{brute, histories, rng_of, seed};
-use crate::{AnyModel, Model, Settings, ShrinkBudget, Verdict};
+use crate::{Model, Settings, ShrinkBudget, Verdict};
 use history::{Event, EventType, History};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -69,9 +69,9 @@ fn settings() -> Settings {
     }
 }
 
-fn is_valid(history: &History, model: AnyModel, settings: &Settings) -> bool {
+fn is_valid(history: &History, model: Model, settings: &Settings) -> bool {
     match model.check(history, settings) {
-        Err(crate::AnyCheckError::Check(error @ crate::CheckError::Disagreement { .. })) => panic!("{error}"),
+        Err(error @ crate::CheckError::Disagreement { .. }) => panic!("{error}"),
         result => result.is_ok_and(|analysis| analysis.verdict == Verdict::Valid),
     }
 }
@@ -100,7 +100,7 @@ fn initials(spec: &dyn Spec) -> Vec<Value> {
 }
 
 /// Changes the value, the key, the type or the function of one event.
-fn change(model: AnyModel, events: &mut [Event], rng: &mut ChaCha8Rng) {
+fn change(model: Model, events: &mut [Event], rng: &mut ChaCha8Rng) {
     let index = rng.random_range(0..events.len());
     let other_function = events.choose(rng).unwrap().f.clone();
     let event = &mut events[index];
@@ -228,6 +228,7 @@ fn script(model: Model) -> Value {
             ["read", null, {"1": 7, "2": 13}],
         ]),
         Model::Watch => json!([["write", 5, 5], ["read", null, 5]]),
+        Model::Custom(_) => unreachable!("only built-in models have scripts"),
     }
 }
 
@@ -287,8 +288,7 @@ fn every_change_of_a_script_is_noticed() {
                 let with_revision = text.replace(r#""ok","f":"write""#, r#""ok","revision":3,"f":"write""#);
                 text = format!("{SUBSCRIPTION}\n{with_revision}");
             }
-            history::read_bytes(text.as_bytes())
-                .is_ok_and(|history| is_valid(&history, model.any(), &settings()))
+            history::read_bytes(text.as_bytes()).is_ok_and(|history| is_valid(&history, model, &settings()))
         };
         assert!(original.is_empty() || is_valid(&original), "{model:?}");
         let rng = &mut rng_of(seed(), number);

@@ -1,7 +1,7 @@
 //! The interface of the reference implementations, which are simple, JSON-based, and independent of the
 //! checker.
 
-use crate::AnyModel;
+use crate::Model;
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
@@ -17,9 +17,9 @@ pub enum Response {
 /// A reference implementation of an object.
 pub trait Spec: Sync {
     /// The checker's model.
-    fn model(&self) -> AnyModel;
+    fn model(&self) -> Model;
 
-    /// Whether failed operations count; see [`crate::Options::strict_fail`].
+    /// Whether failed operations count; see [`crate::Settings::strict_fail`].
     fn strict_fail(&self) -> bool {
         false
     }

@@ -1,7 +1,7 @@
 //! Registers with an initial value.
 
 use super::spec::{Response, Spec};
-use crate::AnyModel;
+use crate::Model;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ pub struct WithInitial<S> {
 }
 
 impl<S: Spec> Spec for WithInitial<S> {
-    fn model(&self) -> AnyModel {
+    fn model(&self) -> Model {
         self.spec.model()
     }
 

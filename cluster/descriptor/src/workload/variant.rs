@@ -1,7 +1,7 @@
 //! Workload variants: `[workload."register/stale"]` inherits, field by field, everything from
 //! `[workload.register]` that it does not define itself.
 //!
-//! There are two exceptions, for compatibility with descriptors that predate per-field inheritance. A
+//! There are two exceptions, because another request has other responses, and may go to other nodes. A
 //! function that defines its own request inherits nothing. A variant that defines requests or a client does
 //! not inherit `served_by`.
 //!

@@ -4,12 +4,12 @@
 //! see them, and the kernel removes them when the agent and its node exit. The host's system clock is never
 //! changed.
 
-use crate::clock::{Clock, Mechanism};
-use crate::error::{Context, Error, Missing, failure};
+use crate::clock::{self, Clock, Redirection};
+use crate::error::{Error, Missing, failure};
 use crate::hosts::protocol::{Answer, DeviceCall};
 use crate::kernel::trace::Tracing;
 use crate::pod;
-use crate::sandbox::{self, SHARED_MEMORY};
+use crate::sandbox;
 use crate::threads::lock;
 use descriptor::{CommandLine, compile_pattern};
 use disk::{Breakpoint, Disk, DiskSpec};
@@ -30,7 +30,7 @@ pub struct Devices {
     dir: PathBuf,
     /// `Ok` if the agent has a private mount namespace, or else the reason why not.
     mounts: Result<(), Error>,
-    mechanism: OnceLock<Result<Arc<Mechanism>, Missing>>,
+    redirection: OnceLock<Result<Arc<Redirection>, Missing>>,
     clock: OnceLock<Clock>,
     disk: Mutex<Option<Arc<Disk>>>,
     breakpoints: Mutex<HashMap<u64, Arc<Breakpoint>>>,
@@ -57,7 +57,7 @@ impl Devices {
         Devices {
             dir,
             mounts,
-            mechanism: OnceLock::new(),
+            redirection: OnceLock::new(),
             clock: OnceLock::new(),
             disk: Mutex::default(),
             breakpoints: Mutex::default(),
@@ -79,11 +79,10 @@ impl Devices {
         self.mount(spec).map(|_| "FUSE".to_owned())
     }
 
-    /// Checks that clock faults are available, and that they work for the program in `argv`, if given.
-    pub fn examine_clock(&self, argv: Option<&[String]>) -> Result<String, Error> {
-        let (mechanism, path) = (self.mechanism()?, std::env::var_os("PATH").unwrap_or_default());
-        argv.map_or(Ok(()), |argv| mechanism.check_program(argv, &path, None))?;
-        Ok(mechanism.description())
+    /// Checks that clock faults are available.
+    pub fn examine_clock(&self) -> Result<String, Error> {
+        self.redirection()
+            .map(|_| "the vDSO, for every program".to_owned())
     }
 
     fn add_breakpoint(&self, breakpoint: Breakpoint) -> Answer {
@@ -140,7 +139,7 @@ impl Devices {
             }
             DeviceCall::LosePower(policy) => Answer::Lost(self.disk()?.lose_power(policy)?),
             DeviceCall::CreateClock(scope) => {
-                let clock = Clock::new(node, &*self.mechanism()?, scope, false)?;
+                let clock = Clock::new(node, &*self.redirection()?, scope, false)?;
                 self.clock
                     .set(clock)
                     .map_err(|_| failure!("the node has a clock already"))?;
@@ -156,18 +155,10 @@ impl Devices {
 
     /// Sets up a command to use the node's adjustable clock, if the node has one. Returns how its process
     /// gets traced, if it has to be.
-    pub fn add_clock(&self, command: &mut CommandLine, is_main: bool) -> Result<Option<&Tracing>, Error> {
-        let Some(clock) = self.clock.get() else {
-            return Ok(None);
-        };
-        let adapted = clock.adapt_command(command, None);
-        // A companion that libfaketime cannot reach keeps the true time.
-        if is_main {
-            adapted?;
-            let prepared = clock.prepare_start(Path::new(SHARED_MEMORY));
-            prepared.context(format_args!("{SHARED_MEMORY}"))?;
-        }
-        Ok(clock.tracing(command))
+    pub fn add_clock(&self, command: &mut CommandLine) -> Option<&Tracing> {
+        let clock = self.clock.get()?;
+        clock.adapt_command(command);
+        clock.tracing(command)
     }
 
     /// Whether this path is on the mounted FUSE disk. The agent must not access such a path itself: if it
@@ -208,10 +199,10 @@ impl Devices {
         Ok(Disk::mount(&self.data(), &self.dir.join("removed"), spec)?)
     }
 
-    fn mechanism(&self) -> Result<Arc<Mechanism>, Error> {
+    fn redirection(&self) -> Result<Arc<Redirection>, Error> {
         self.mounts.clone()?;
-        let mechanism = self.mechanism.get_or_init(|| Mechanism::prepare().map(Arc::new));
-        Ok(mechanism.clone()?)
+        let redirection = self.redirection.get_or_init(|| clock::prepare().map(Arc::new));
+        Ok(redirection.clone()?)
     }
 
     fn disk(&self) -> Result<Arc<Disk>, Error> {

@@ -5,6 +5,7 @@ use descriptor::Image;
 use std::os::unix::fs::{MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
+use walkdir::WalkDir;
 
 /// The node's directory for its changes to the image.
 const CHANGES: &str = "image";
@@ -98,20 +99,17 @@ pub fn fill_volumes(image: &Image, data: &Path) -> io::Result<()> {
 }
 
 fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
-    let mut directories = vec![(from.to_owned(), to.to_owned())];
-    while let Some((from, to)) = directories.pop() {
-        for entry in fs::read_dir(&from)? {
-            let entry = entry?;
-            let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
-            if kind.is_dir() {
-                fs::create_dir(&copy)?;
-                fs::set_permissions(&copy, entry.metadata()?.permissions())?;
-                directories.push((entry.path(), copy));
-            } else if kind.is_symlink() {
-                symlink(fs::read_link(entry.path())?, &copy)?;
-            } else if kind.is_file() {
-                fs::copy(entry.path(), &copy)?;
-            }
+    for entry in WalkDir::new(from).min_depth(1) {
+        let entry = entry?;
+        let kind = entry.file_type();
+        let copy = to.join(entry.path().strip_prefix(from).expect("the walk begins there"));
+        if kind.is_dir() {
+            fs::create_dir(&copy)?;
+            fs::set_permissions(&copy, entry.metadata()?.permissions())?;
+        } else if kind.is_symlink() {
+            symlink(fs::read_link(entry.path())?, &copy)?;
+        } else if kind.is_file() {
+            fs::copy(entry.path(), &copy)?;
         }
     }
     Ok(())

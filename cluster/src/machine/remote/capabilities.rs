@@ -67,15 +67,12 @@ impl Capabilities for AttachedService {
 pub struct RemoteCapabilities(pub Vec<(String, Vec<Ability>)>);
 
 impl RemoteCapabilities {
-    /// Asks each host which faults it supports for the nodes of a recipe.
+    /// Asks each host which faults it supports.
     ///
     /// # Errors
     /// If a host does not respond.
-    pub fn examine(hosts: &Hosts, recipe: Option<&NodeRecipe>) -> Result<RemoteCapabilities, Error> {
-        // A program that the harness copies is not on the host yet, so it cannot be checked.
-        let argv = recipe.map(NodeRecipe::command_words);
-        let argv = argv.filter(|argv| argv.first().is_some_and(|program| !program.contains('{')));
-        hosts.examine(argv.as_deref()).map(RemoteCapabilities)
+    pub fn examine(hosts: &Hosts) -> Result<RemoteCapabilities, Error> {
+        hosts.examine().map(RemoteCapabilities)
     }
 
     /// The reason from the first host that lacks this ability, if any.

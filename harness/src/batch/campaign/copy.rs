@@ -4,6 +4,7 @@ use anyhow::{Context, Result};
 use std::fs;
 use std::io;
 use std::path::Path;
+use walkdir::WalkDir;
 
 /// Copies the directories and regular files of a run. A run may come from another machine, so symlinks are
 /// neither followed nor copied.
@@ -12,17 +13,14 @@ pub fn copy_run(from: &Path, to: &Path) -> Result<()> {
 }
 
 fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
-    let mut pending = vec![(from.to_owned(), to.to_owned())];
-    while let Some((from, to)) = pending.pop() {
-        fs::create_dir_all(&to)?;
-        for entry in fs::read_dir(from)? {
-            let entry = entry?;
-            let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
-            if kind.is_dir() {
-                pending.push((entry.path(), target));
-            } else if kind.is_file() {
-                fs::copy(entry.path(), target)?;
-            }
+    fs::create_dir_all(to)?;
+    for entry in WalkDir::new(from).min_depth(1) {
+        let entry = entry?;
+        let target = to.join(entry.path().strip_prefix(from).expect("the walk begins there"));
+        if entry.file_type().is_dir() {
+            fs::create_dir_all(target)?;
+        } else if entry.file_type().is_file() {
+            fs::copy(entry.path(), target)?;
         }
     }
     Ok(())

@@ -4,7 +4,7 @@
 //! so that one malformed response does not prevent a verdict.
 
 use crate::client::{Failure, Outcome};
-use checker::AnyModel;
+use checker::Model;
 use history::EventType;
 use results::text::visible;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ const RESULT_CHARS_MAX: usize = 80;
 
 /// The outcome as the history records it, with a value if it is *ok*. A result that does not fit the model
 /// leaves the outcome unknown.
-pub fn recorded(model: Option<AnyModel>, f: &str, argument: &Value, outcome: Outcome) -> Outcome {
+pub fn recorded(model: Option<Model>, f: &str, argument: &Value, outcome: Outcome) -> Outcome {
     if outcome.kind != EventType::Ok {
         return Outcome {
             value: None,
@@ -62,9 +62,9 @@ mod tests {
     #[test]
     fn a_result_that_the_model_cannot_have_leaves_the_outcome_unknown() {
         let recorded = |model, result| recorded(model, "read", &Value::Null, Outcome::done(Some(result)));
-        let list = recorded(Some(Model::Set.any()), json!([1]));
+        let list = recorded(Some(Model::Set), json!([1]));
         assert_eq!((list.kind, list.value), (EventType::Ok, Some(json!([1]))));
-        let odd = recorded(Some(Model::Set.any()), json!("busy\u{1b}"));
+        let odd = recorded(Some(Model::Set), json!("busy\u{1b}"));
         assert_eq!((odd.kind, odd.value), (EventType::Info, None));
         let reason = odd.error.unwrap();
         assert!(
@@ -79,15 +79,15 @@ mod tests {
         let kind = |model, f, argument, result| {
             recorded(Some(model), f, &argument, Outcome::done(Some(result))).kind
         };
-        let cas = |result| kind(Model::CasRegister.any(), "cas", json!([6, 7]), result);
-        let write = |result| kind(Model::CasRegister.any(), "write", json!(7), result);
-        let acquire = |result| kind(Model::OwnedMutex.any(), "acquire", json!("a"), result);
+        let cas = |result| kind(Model::CasRegister, "cas", json!([6, 7]), result);
+        let write = |result| kind(Model::CasRegister, "write", json!(7), result);
+        let acquire = |result| kind(Model::OwnedMutex, "acquire", json!("a"), result);
         let unknown = [
             cas(json!({"applied": false})),
             cas(json!(4)),
             write(json!({"error": "no leader"})),
             acquire(json!("busy")),
-            kind(Model::TotalQueue.any(), "enqueue", json!(7), json!(false)),
+            kind(Model::TotalQueue, "enqueue", json!(7), json!(false)),
         ];
         assert_eq!(unknown, [EventType::Info; 5]);
         let ok = [
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn an_update_without_a_result_has_its_argument() {
-        let add = |outcome| recorded(Some(Model::Set.any()), "add", &json!(7), outcome).value;
+        let add = |outcome| recorded(Some(Model::Set), "add", &json!(7), outcome).value;
         assert_eq!(add(Outcome::done(None)), Some(json!(7)));
         assert_eq!(add(Outcome::done(Some(json!(true)))), Some(json!([7, true])));
         assert_eq!(add(Outcome::failed("no")), None);

@@ -10,7 +10,6 @@ use crate::process::{self, exit};
 use anyhow::Result;
 use cluster::hosts::AbilityKind;
 use cluster::{Capabilities, Hosts, Placement, RemoteCapabilities};
-use descriptor::NodeRecipe;
 use nemesis::availability;
 use results::text::visible;
 use std::process::ExitCode;
@@ -24,12 +23,9 @@ pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
     let system = options.subject.as_ref().map(find).transpose()?;
     let nodes: Vec<String> = list.hosts.iter().map(|host| host.node.clone()).collect();
     let layout = system.as_ref().map(|system| system.layout(&nodes)).transpose()?;
-    let (ports, recipe) = (
-        descriptor::all_ports(&layout.unwrap_or_default()),
-        system.map(|system| system.node),
-    );
+    let ports = descriptor::all_ports(&layout.unwrap_or_default());
     let connected = Hosts::connect(&list, &nodes, &ports, &process::program()?, true)?;
-    let (text, is_usable) = describe(&connected, recipe.as_ref(), &Placement::Hosts(list))?;
+    let (text, is_usable) = describe(&connected, &Placement::Hosts(list))?;
     print(&text);
     Ok(if is_usable {
         ExitCode::SUCCESS
@@ -39,9 +35,9 @@ pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
 }
 
 /// Lists the hosts with their capabilities, and then the faults. Also returns whether a test can run.
-fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>, placement: &Placement) -> Result<(String, bool)> {
+fn describe(connected: &Hosts, placement: &Placement) -> Result<(String, bool)> {
     let (mut text, mut is_usable) = (String::new(), true);
-    let examined = RemoteCapabilities::examine(connected, recipe)?;
+    let examined = RemoteCapabilities::examine(connected)?;
     for (node, abilities) in &examined.0 {
         let address = connected
             .address(node)

@@ -95,13 +95,13 @@ impl Nemesis {
 /// A model, and its name as the user typed it.
 #[derive(Clone, Copy, Debug)]
 pub struct NamedModel {
-    pub model: checker::AnyModel,
+    pub model: checker::Model,
     /// Whether the name denotes a grow-only counter. The model itself also allows decrements.
     pub only_grows: bool,
 }
 
 impl NamedModel {
-    pub fn new(model: checker::AnyModel) -> NamedModel {
+    pub fn new(model: checker::Model) -> NamedModel {
         NamedModel {
             model,
             only_grows: false,
@@ -148,9 +148,9 @@ pub fn parse_nemesis(text: &str) -> Result<Nemesis> {
     })
 }
 
-pub fn parse_model(text: &str) -> Result<checker::AnyModel> {
-    let names = checker::AnyModel::all().map(checker::AnyModel::name);
-    checker::AnyModel::from_name(text).ok_or_else(|| suggest::unknown("model", text, names).into())
+pub fn parse_model(text: &str) -> Result<checker::Model> {
+    let names = checker::Model::ALL.into_iter().map(checker::Model::name);
+    checker::Model::from_name(text).ok_or_else(|| suggest::unknown("model", text, names).into())
 }
 
 /// Parses an isolation level, or a product's name for one: `postgres:repeatable-read`.
@@ -180,13 +180,13 @@ pub fn parse_consistency(text: &str) -> Result<Consistency> {
 }
 
 /// Refuses a consistency model that does not apply to a model.
-pub fn check_consistency(consistency: Consistency, model: checker::AnyModel) -> Result<()> {
+pub fn check_consistency(consistency: Consistency, model: checker::Model) -> Result<()> {
     if model.supports(consistency) {
         return Ok(());
     }
-    let models = checker::AnyModel::all();
+    let models = checker::Model::ALL.into_iter();
     let models = models.filter(|model| model.supports(Consistency::Sequential));
-    let models: Vec<&str> = models.map(checker::AnyModel::name).collect();
+    let models: Vec<&str> = models.map(checker::Model::name).collect();
     let remedy = match (
         model.has(Capability::Transactions),
         model.supports(Consistency::Linearizable),

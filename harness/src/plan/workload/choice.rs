@@ -41,8 +41,8 @@ impl Chosen {
     /// Whether the workload is meant for many objects, but the system has one, because no request
     /// contains a key.
     pub fn is_keyless(&self) -> bool {
-        let place = match self.kind.model.variant() {
-            Some(Model::Bank | Model::UniqueIds) => return false,
+        let place = match self.kind.model {
+            Model::Bank | Model::UniqueIds => return false,
             // Without a read, no operation depends on its object.
             _ if self.kind.is_write_only(&self.operations) => return false,
             _ if self.kind.has_isolation() => KeyPlace::Steps,

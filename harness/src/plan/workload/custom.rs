@@ -4,7 +4,7 @@ use super::keys::Keys;
 use super::{Argument, FinalOps, Kind, PlannedOperation, Workload, WorkloadOptions, operation_rng};
 use crate::model_program;
 use anyhow::{Result, ensure};
-use checker::AnyModel;
+use checker::Model;
 use descriptor::{Call, Draw, System};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -94,7 +94,7 @@ struct Custom {
     rng: ChaCha8Rng,
     keys: Keys,
     calls: &'static [Call],
-    model: AnyModel,
+    model: Model,
 }
 
 impl Custom {

@@ -18,7 +18,7 @@ const PLAIN_JOBS: Kind = Kind {
     functions: &["add", "read"],
     optional: &[],
     returning: &["read"],
-    model: Model::Counter.any(),
+    model: Model::Counter,
     make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::jobs())),
 };
 

@@ -24,7 +24,7 @@ pub static LONG_FORK: Kind = Kind {
     functions: &["txn"],
     optional: &[],
     returning: &["txn"],
-    model: Model::RwRegister.any(),
+    model: Model::RwRegister,
     make: &|rng, _, _| Arc::new(LongForkWorkload(rng)),
 };
 

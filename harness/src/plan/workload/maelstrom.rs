@@ -30,7 +30,7 @@ static ECHO: Kind = Kind {
     functions: &["echo"],
     optional: &[],
     returning: &["echo"],
-    model: Model::Echo.any(),
+    model: Model::Echo,
     make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::Echo)),
 };
 static LIN_KV: Kind = Kind {
@@ -39,7 +39,7 @@ static LIN_KV: Kind = Kind {
     functions: &["read", "write", "cas"],
     optional: &[],
     returning: &["read"],
-    model: Model::CasRegister.any(),
+    model: Model::CasRegister,
     make: &|rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::cas_register())),
 };
 static UNIQUE_IDS: Kind = Kind {
@@ -48,7 +48,7 @@ static UNIQUE_IDS: Kind = Kind {
     functions: &["generate"],
     optional: &[],
     returning: &["generate"],
-    model: Model::UniqueIds.any(),
+    model: Model::UniqueIds,
     make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::GenerateId)),
 };
 static BROADCAST: Kind = Kind {
@@ -57,7 +57,7 @@ static BROADCAST: Kind = Kind {
     functions: &["add", "read"],
     optional: &[],
     returning: &["read"],
-    model: Model::EventualSet.any(),
+    model: Model::EventualSet,
     make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::AddElement)),
 };
 static G_SET: Kind = Kind {
@@ -71,7 +71,7 @@ static G_COUNTER: Kind = Kind {
     functions: &["add", "read"],
     optional: &[],
     returning: &["read"],
-    model: Model::EventualCounter.any(),
+    model: Model::EventualCounter,
     make: &|rng, _, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: 0 })),
 };
 static PN_COUNTER: Kind = Kind {
@@ -86,7 +86,7 @@ static KAFKA: Kind = Kind {
     functions: &["send", "poll", "assign"],
     optional: &[],
     returning: &["send", "poll"],
-    model: Model::Kafka.any(),
+    model: Model::Kafka,
     make: &|rng, _, _| Arc::new(logs::Logs::new(rng)),
 };
 static TXN_RW_REGISTER: Kind = Kind {
@@ -95,21 +95,21 @@ static TXN_RW_REGISTER: Kind = Kind {
     functions: &["txn"],
     optional: &[],
     returning: &["txn"],
-    model: Model::RwRegister.any(),
+    model: Model::RwRegister,
     make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
 };
 static READ_UNCOMMITTED: Kind = Kind {
-    model: Model::ReadUncommitted.any(),
+    model: Model::ReadUncommitted,
     ..TXN_RW_REGISTER
 };
 static READ_COMMITTED: Kind = Kind {
-    model: Model::ReadCommitted.any(),
+    model: Model::ReadCommitted,
     ..TXN_RW_REGISTER
 };
 static TXN_LIST_APPEND: Kind = Kind {
     name: "txn-list-append",
     about: "transactions that read and append to lists",
-    model: Model::ListAppend.any(),
+    model: Model::ListAppend,
     make: &|rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
     ..TXN_RW_REGISTER
 };

@@ -9,7 +9,7 @@ use crate::recorder::Recorder;
 use crate::ui::events::{Event, Events};
 use crate::ui::progress::Console;
 use anyhow::{Context, Result};
-use checker::{AnyModel, Settings};
+use checker::{Model, Settings};
 use evidence::agreement;
 use evidence::coverage::Coverage;
 use evidence::crashes;
@@ -32,7 +32,7 @@ const WEAKER_MODEL_LIMITS: checker::Limits = checker::Limits {
 
 pub struct ViolationMonitor {
     pub history: PathBuf,
-    pub model: AnyModel,
+    pub model: Model,
     /// No stall is final while the run waits for a failover.
     pub failover_wait: Option<Arc<FailoverWait>>,
     /// Records why the run stopped.
@@ -90,7 +90,7 @@ struct Finding {
 }
 
 /// Checks the growing file until there is a finding, possibly forever.
-async fn first_finding(file: PathBuf, model: AnyModel, wait: Option<Arc<FailoverWait>>) -> Result<Finding> {
+async fn first_finding(file: PathBuf, model: Model, wait: Option<Arc<FailoverWait>>) -> Result<Finding> {
     let mut pause = PAUSE_MIN;
     loop {
         tokio::time::sleep(pause).await;
@@ -114,7 +114,7 @@ fn pause_after(duration: Duration) -> Duration {
     PAUSE_MIN.max(duration * PAUSE_FACTOR)
 }
 
-fn check(file: &Path, model: AnyModel) -> Result<Option<Finding>> {
+fn check(file: &Path, model: Model) -> Result<Option<Finding>> {
     let history = history::read_file(file).context("cannot read the history so far")?;
     let mut settings = complete_settings(Settings::default(), &history);
     if settings.consistency != checker::Consistency::Linearizable {
@@ -174,12 +174,12 @@ mod tests {
 
     #[test]
     fn a_pending_operation_is_no_violation_but_its_wrong_result_is() {
-        assert_eq!(check(file(SO_FAR).path(), Model::Decree.any()).unwrap(), None);
+        assert_eq!(check(file(SO_FAR).path(), Model::Decree).unwrap(), None);
         // The line of the completion is still being written.
         let torn = file(&format!("{SO_FAR}{}", &TWO_DECISIONS[..30]));
-        assert_eq!(check(torn.path(), Model::Decree.any()).unwrap(), None);
+        assert_eq!(check(torn.path(), Model::Decree).unwrap(), None);
         let whole = file(&format!("{SO_FAR}{TWO_DECISIONS}\n"));
-        let finding = check(whole.path(), Model::Decree.any()).unwrap().unwrap();
+        let finding = check(whole.path(), Model::Decree).unwrap().unwrap();
         assert!(finding.sentence.contains("decided twice"), "{finding:?}");
         assert_eq!(finding.after, Duration::from_nanos(19));
     }
@@ -191,7 +191,7 @@ mod tests {
             let line = format!(
                 r#"{{"index":3,"time":20,"process":"cluster","type":"info","f":"exit","value":{value}}}"#
             );
-            check(file(&format!("{SO_FAR}{line}\n")).path(), Model::Decree.any()).unwrap()
+            check(file(&format!("{SO_FAR}{line}\n")).path(), Model::Decree).unwrap()
         };
         assert_eq!(exit("exit status 1"), None);
         let finding = exit("signal 11 (SIGSEGV)").unwrap();
@@ -202,11 +202,11 @@ mod tests {
     #[tokio::test]
     async fn a_violation_is_found_and_a_missing_file_is_an_error() {
         let whole = file(&format!("{SO_FAR}{TWO_DECISIONS}\n"));
-        let finding = first_finding(whole.path().to_owned(), Model::Decree.any(), None).await;
+        let finding = first_finding(whole.path().to_owned(), Model::Decree, None).await;
         assert!(finding.is_ok(), "{finding:?}");
         let gone = whole.path().to_owned();
         drop(whole);
-        assert!(first_finding(gone, Model::Decree.any(), None).await.is_err());
+        assert!(first_finding(gone, Model::Decree, None).await.is_err());
     }
 
     #[test]

@@ -42,12 +42,7 @@ fn add_sample(highest: &Mutex<Option<f64>>, sample: Option<f64>) {
 }
 
 fn load_average() -> Option<f64> {
-    parse(&std::fs::read_to_string("/proc/loadavg").ok()?)
-}
-
-/// The first number of `/proc/loadavg`.
-fn parse(text: &str) -> Option<f64> {
-    text.split_whitespace().next()?.parse().ok()
+    Some(nix::sys::sysinfo::sysinfo().ok()?.load_average().0)
 }
 
 #[cfg(test)]
@@ -55,12 +50,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_highest_sample_is_kept_and_invalid_ones_are_ignored() {
+    fn the_highest_sample_is_kept_and_missing_ones_are_ignored() {
         let highest = Mutex::new(None);
         add_sample(&highest, None);
         assert_eq!(*highest.lock().unwrap(), None);
-        for text in ["2.50 9.00 9.00 1/345 6789\n", "nonsense", "0.75 9 9", ""] {
-            add_sample(&highest, parse(text));
+        for sample in [Some(2.5), None, Some(0.75), None] {
+            add_sample(&highest, sample);
         }
         assert_eq!(*highest.lock().unwrap(), Some(2.5));
     }

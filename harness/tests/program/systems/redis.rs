@@ -1,9 +1,9 @@
 //! Redis with Sentinel through its built-in descriptor: two processes on each node, commands over RESP, and
 //! acknowledged writes that are lost in a partition.
 
-use crate::place::{Place, assert_valid_history, err, hunt_violation};
+use crate::place::{Place, assert_valid_history, hunt_violation};
 use serde_json::Value;
-use test_support::{FAKETIME, NAMESPACES, REDIS, STRACE, require};
+use test_support::{NAMESPACES, REDIS, require};
 
 fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test redis --node-count 3 --rate 300 --seed 31 --progress none";
@@ -35,21 +35,6 @@ fn redis_is_valid_without_faults() {
 fn soak_clock_faults_take_effect_on_redis() {
     require(&[NAMESPACES, REDIS]);
     let (_, results) = run_test(&Place::new(), "--nemesis clock --time-limit 3");
-    let faults = results["faults"].as_array().unwrap();
-    assert!(faults.iter().any(|fault| fault["confirmed"] == true), "{results}");
-}
-
-/// Debian's Redis links jemalloc, which would call libfaketime before it is initialised.
-#[test]
-#[ignore = "needs namespaces, faketime, strace, Redis"]
-fn soak_clock_faults_fall_back_to_libfaketime_where_ptrace_is_unavailable() {
-    require(&[NAMESPACES, FAKETIME, STRACE, REDIS]);
-    let place = Place::new();
-    let arguments = "test redis --node-count 3 --rate 100 --seed 31 --nemesis clock --time-limit 3";
-    let output = place.run_without_ptrace(arguments);
-    assert!(matches!(output.status.code(), Some(0..=2)), "{}", err(&output));
-    assert!(place.read("nodes/n1/command.txt").contains("libfaketime"));
-    let results = place.results();
     let faults = results["faults"].as_array().unwrap();
     assert!(faults.iter().any(|fault| fault["confirmed"] == true), "{results}");
 }

@@ -1,9 +1,9 @@
-//! Clock faults against the lease service of the manual, a Go program, and the limits of the fallback.
+//! Clock faults against the lease service of the manual, a Go program, and machines without a tracer.
 
 use crate::place::{GO_CACHE, Place, ROOT, assert_valid_history, err, out};
 use serde_json::json;
 use std::process::Command;
-use test_support::{ETCD, FAKETIME, GO, NAMESPACES, STRACE, require};
+use test_support::{GO, NAMESPACES, STRACE, require};
 
 #[test]
 #[ignore = "needs namespaces, Go"]
@@ -46,24 +46,16 @@ fn soak_a_lease_is_broken_only_by_faults_of_the_clock_that_it_trusts() {
 }
 
 #[test]
-#[ignore = "needs namespaces, faketime, strace, etcd"]
-fn without_ptrace_the_faults_that_libfaketime_cannot_inject_are_refused_with_the_reason() {
-    require(&[NAMESPACES, FAKETIME, STRACE, ETCD]);
-    for (arguments, reason) in [
-        ("test etcd --nemesis clock", "etcd is a Go program"),
-        (
-            "test --nemesis clock:monotonic-rate",
-            "libfaketime cannot change the monotonic clock",
-        ),
-    ] {
-        let output = Place::new().run_without_ptrace(arguments);
-        let text = out(&output) + &err(&output);
-        assert_eq!(output.status.code(), Some(255), "{text}");
-        assert!(
-            text.contains(reason) && text.contains("cannot trace a program"),
-            "{text}"
-        );
-    }
+#[ignore = "needs namespaces, strace"]
+fn without_ptrace_clock_faults_are_refused_with_the_reason() {
+    require(&[NAMESPACES, STRACE]);
+    let output = Place::new().run_without_ptrace("test --nemesis clock");
+    let text = out(&output) + &err(&output);
+    assert_eq!(output.status.code(), Some(255), "{text}");
+    assert!(
+        text.contains("cannot trace a program") && text.contains("allows ptrace"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn a_violation_is_reported_first_and_determines_the_exit_code() {
 fn a_series_and_nodes_without_an_address_are_refused() {
     let place = Place::new();
     for more in [&["--test-count", "2"][..], &["--until-invalid"]] {
-        let refused = place.run(&[&["test", "--leave-running"], more].concat());
+        let refused = place.run(&[&["test", "--leave-db-running"], more].concat());
         assert_eq!(refused.status.code(), Some(254), "{}", err(&refused));
         assert!(
             err(&refused).contains("works only with a single run"),

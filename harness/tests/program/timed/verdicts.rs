@@ -374,38 +374,20 @@ fn soak_many_reads_follow_an_update_of_another_client() {
 }
 
 #[test]
-#[ignore = "needs namespaces"]
+#[ignore = "needs namespaces, strace"]
 fn nemesis_all_is_limited_to_supported_faults() {
-    require(&[NAMESPACES]);
+    require(&[NAMESPACES, test_support::STRACE]);
     let place = Place::new();
-    let without_clocks = |nemesis| {
-        let typed = [
-            "test",
-            "--time-limit",
-            "3",
-            "--rate",
-            LIGHT,
-            "--progress",
-            "none",
-            "--evidence=off",
-            "--nemesis",
-            nemesis,
-        ];
-        let mut command = place.command(&typed);
-        command
-            .env("HARNESS_LIBFAKETIME", "/nowhere.so")
-            .output()
-            .unwrap()
+    let without_clocks = |nemesis: &str| {
+        let options = "--time-limit 3 --progress none --evidence=off --steps off";
+        place.run_without_ptrace(&format!("test {options} --rate {LIGHT} --nemesis {nemesis}"))
     };
     let output = without_clocks("all");
     let text = format!("{}{}", out(&output), err(&output));
     assert_eq!(output.status.code(), Some(0), "{text}");
     let note = err(&output);
     assert!(note.starts_with("note: --nemesis all leaves out "), "{note}");
-    assert!(
-        note.contains("clock (") && note.contains("HARNESS_LIBFAKETIME"),
-        "{note}"
-    );
+    assert!(note.contains("clock (") && note.contains("ptrace"), "{note}");
     let nemesis = place.results()["run"]["nemesis"].to_string();
     assert!(
         nemesis.contains("kill") && !nemesis.contains("clock"),

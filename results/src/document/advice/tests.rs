@@ -3,7 +3,7 @@
 use super::{Options, Run, operations};
 use crate::document::Results;
 use crate::document::run_info::RunInfo;
-use checker::{AnyModel, Settings};
+use checker::{Model, Settings};
 use evidence::coverage::Coverage;
 use history::Cause;
 use serde_json::{Value, json};
@@ -95,7 +95,7 @@ fn with_run(
     }))
     .unwrap();
     let history = history::read_bytes((lines + "\n").as_bytes()).unwrap();
-    let model = AnyModel::from_name(&history.header.as_ref().unwrap().model).unwrap();
+    let model = Model::from_name(&history.header.as_ref().unwrap().model).unwrap();
     let analysis = model.check(&history, &Settings::default()).unwrap();
     let coverage = Coverage::new(&history);
     advise(&Run {

@@ -5,7 +5,7 @@
 
 use super::super::build::bounded;
 use super::super::violation::sources::swapped_in;
-use checker::{AnyAnalysis, Diagnoses, Fate};
+use checker::{Analysis, Diagnoses, Fate};
 use history::timeline::phase_start_ns;
 use history::{History, Operation, Outcome, Phase, functions};
 use rustc_hash::FxHashSet;
@@ -32,11 +32,7 @@ impl Interval<'_> {
 }
 
 /// The intervals of the invalid objects that lost data.
-pub fn intervals<'a>(
-    history: &'a History,
-    analysis: &AnyAnalysis,
-    diagnoses: &Diagnoses,
-) -> Vec<Interval<'a>> {
+pub fn intervals<'a>(history: &'a History, analysis: &Analysis, diagnoses: &Diagnoses) -> Vec<Interval<'a>> {
     let is_lost = |key: &&u32| diagnoses.evidence(**key).is_some_and(|it| it.fate == Fate::Lost);
     let mut keys = analysis.invalid_keys.iter().filter(is_lost).peekable();
     if keys.peek().is_none() || !history.has_times() {

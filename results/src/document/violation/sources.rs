@@ -6,7 +6,7 @@
 use super::operation::{CoreRow, core_operations, operation_row};
 use super::state;
 use crate::text::visible;
-use checker::{AnyModel, Capability, Diagnoses, Fate, Violation};
+use checker::{Capability, Diagnoses, Fate, Model, Violation};
 use history::{History, Operation, Outcome, Value};
 
 /// Maximum number of updates that are listed for one violation.
@@ -15,7 +15,7 @@ const SOURCES_MAX: usize = 4;
 /// The operations that are listed without a letter.
 pub(super) fn sources(
     history: &History,
-    model: AnyModel,
+    model: Model,
     violation: &Violation,
     diagnoses: &Diagnoses,
 ) -> Vec<CoreRow> {

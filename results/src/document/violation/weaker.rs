@@ -1,7 +1,7 @@
 //! Sentences on the weaker consistency models that still hold for an object with a violation.
 
 use crate::text;
-use checker::consistency::{Answer, Bound, Guarantee, RemainingGuarantees};
+use checker::guarantees::{Answer, Bound, Guarantee, RemainingGuarantees};
 use checker::{Diagnoses, Family, Severity, Violation};
 use history::History;
 
@@ -133,8 +133,7 @@ mod tests {
                 .chain(events.iter().enumerate().map(event))
                 .collect();
             let history = history::read_bytes(lines.join("\n").as_bytes()).unwrap();
-            let analysis =
-                checker::AnyAnalysis::from(checker::check(&history, checker::Model::Counter).unwrap());
+            let analysis = checker::check(&history, checker::Model::Counter).unwrap();
             violation_row(
                 &history,
                 analysis.model,

@@ -29,7 +29,7 @@ use crate::run::Run;
 use crate::text::{command, count, counted, line, noun, visible};
 use ::evidence::coverage::Coverage;
 use askama::Template;
-use checker::AnyAnalysis;
+use checker::Analysis;
 use glossary::Glossary;
 use history::History;
 use scope::Scope;
@@ -90,7 +90,7 @@ struct OtherView<'a> {
 pub fn report_html(
     results: &Results,
     history: &History,
-    analysis: Option<&AnyAnalysis>,
+    analysis: Option<&Analysis>,
     coverage: &Coverage,
     directory: Option<&Path>,
 ) -> Result<String, askama::Error> {

@@ -7,7 +7,7 @@ use crate::document::Results;
 use crate::render::counterexample::Counterexample;
 use crate::render::html::svg::theme::{Theme, with_colours};
 use crate::render::html::timeline::{self, Context};
-use checker::AnyAnalysis;
+use checker::Analysis;
 use evidence::coverage::Coverage;
 use history::History;
 
@@ -17,7 +17,7 @@ const DRAWING: &str = include_str!("../../../templates/drawing.css");
 pub fn counterexample_svg(
     results: &Results,
     history: &History,
-    analysis: &AnyAnalysis,
+    analysis: &Analysis,
     coverage: &Coverage,
 ) -> Option<String> {
     let redaction = results.redaction();

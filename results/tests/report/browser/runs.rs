@@ -127,7 +127,7 @@ pub fn busy(length: usize) -> History {
 
 /// The page of a history.
 pub fn page(history: &History) -> String {
-    let analysis = checker::AnyAnalysis::from(checker::check(history, Model::Decree).unwrap());
+    let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
     let results = Results::new(None, history, &analysis, &coverage);
     report_html(&results, history, Some(&analysis), &coverage, None).unwrap()

@@ -46,9 +46,11 @@ fn history(script: &str) -> History {
 
 /// The code of the first violation, or `valid`. Transactions have to be serializable.
 fn code(model: Model, script: &str) -> &'static str {
-    let mut settings = Settings::default();
-    settings.isolation = IsolationLevel::Serializable;
-    let analysis = settings.check(&history(script), model).unwrap();
+    let settings = Settings {
+        isolation: IsolationLevel::Serializable,
+        ..Settings::default()
+    };
+    let analysis = model.check(&history(script), &settings).unwrap();
     analysis.violations.first().map_or("valid", |it| it.code)
 }
 
@@ -94,9 +96,11 @@ fn a_refusal_replaces_a_cause_only_if_an_acknowledgement_in_its_place_explains_t
 fn failed_updates_also_explain_violations_of_weaker_consistency_models() {
     let history = history("1 0 write 3; 2 0 write 0; 3 1 write 3 timeout; 4 0 read 3");
     for consistency in [checker::Consistency::Sequential, checker::Consistency::Regular] {
-        let mut settings = Settings::default();
-        settings.consistency = consistency;
-        let violations = settings.check(&history, Model::CasRegister).unwrap().violations;
+        let settings = Settings {
+            consistency,
+            ..Settings::default()
+        };
+        let violations = Model::CasRegister.check(&history, &settings).unwrap().violations;
         assert!(
             violations[0].sentence.contains("failed write(3)"),
             "{violations:?}"
@@ -255,6 +259,6 @@ fn the_picture_labels_both_final_reads_of_a_divergence() {
 fn an_eventual_read_during_a_fault_is_final_only_if_it_has_caught_up() {
     for (all, none) in [("[1]", "[]"), ("1", "0")] {
         let history = history(&format!("1 cut; 2 0 add 1; 9 0 read {all}; 10 1 read {none}"));
-        assert_eq!(checker::eventual::final_reads(&history), [1]);
+        assert_eq!(checker::final_reads(&history), [1]);
     }
 }

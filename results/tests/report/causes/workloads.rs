@@ -80,7 +80,7 @@ pub fn valid(model: Model, random: &mut Random) -> Vec<Call> {
             object.update(1 + random.below(4), random.below(3) == 0),
         ));
     }
-    if model.any().removal_nouns().is_some() {
+    if model.removal_nouns().is_some() {
         steps.extend((0..=object.log.len()).map(|_| (0, object.update(0, true))));
     }
     let pause = steps.len();

@@ -66,7 +66,7 @@ fn documents(groups: &[Value], printed: &str, redact: Option<&str>) -> (Results,
         }
     }
     let history = script.history();
-    let analysis = checker::AnyAnalysis::from(checker::check(&history, checker::Model::Decree).unwrap());
+    let analysis = checker::check(&history, checker::Model::Decree).unwrap();
     let coverage = Coverage::new(&history);
     let mut info = crate::ci::info();
     info.options.insert("redact".to_owned(), redact.into());

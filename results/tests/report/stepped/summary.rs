@@ -23,7 +23,7 @@ fn documents(history: &history::History, schedule: Value) -> (Results, String, S
     let mut info = crate::ci::info();
     info.options.insert("time_limit_s".to_owned(), 60.into());
     info.options.insert("schedule".to_owned(), schedule);
-    let analysis = checker::AnyAnalysis::from(checker::check(history, checker::Model::Decree).unwrap());
+    let analysis = checker::check(history, checker::Model::Decree).unwrap();
     let coverage = Coverage::new(history);
     let results = Results::of(Checked {
         info: Some(&info),

@@ -1,7 +1,7 @@
 //! How long a fault may keep a correct system from serving: a failover, and the timeout of a client that has asked the old leader.
 
 use super::{Failover, IN_LONG_SPAN, client_timeout_ns};
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use history::History;
 use history::text::seconds;
 
@@ -37,7 +37,7 @@ impl Allowance {
         let log = crate::recorded::search_report(history).and_then(|report| report.log);
         let election_ms = log.map_or(0, |log| log.election_timeout_ms.min(ELECTION_TIMEOUT_MS_MAX));
         let has_leader = history.header.as_ref().is_some_and(|header| {
-            !AnyModel::from_name(&header.model).is_some_and(|model| model.has(Capability::DecidedOnce))
+            !Model::from_name(&header.model).is_some_and(|model| model.has(Capability::DecidedOnce))
         });
         let (source, failover_ns) = match declared {
             Some(failover) => (Source::Declared(failover.clone()), failover.may_take_ns),

@@ -55,7 +55,7 @@ fn a_range_is_checked_like_a_store_with_only_its_keys() {
         if chance(rng, 0.3) {
             settings.promises.events = Some(vec![EventPromise::OrderedByKey, EventPromise::Reliable]);
         }
-        let codes = |lines: &[String]| codes(&settings.check(&read(lines), Model::Watch).unwrap());
+        let codes = |lines: &[String]| codes(&Model::Watch.check(&read(lines), &settings).unwrap());
 
         let (own, others): (Vec<usize>, Vec<usize>) = received.iter().copied().partition(is_covered);
         let mut smaller_store = lines(&keys, &Value::Null, &json!({"from": from}), &own);

@@ -121,8 +121,8 @@ fn lines(writes: &str, subscriptions: &str) -> Vec<String> {
 fn check(writes: &str, subscriptions: &str, promises: &[EventPromise]) -> Analysis {
     let mut settings = Settings::default();
     settings.promises.events = Some(promises.to_vec());
-    settings
-        .check(&read(&lines(writes, subscriptions)), Model::Watch)
+    Model::Watch
+        .check(&read(&lines(writes, subscriptions)), &settings)
         .unwrap()
 }
 
@@ -319,8 +319,8 @@ fn missing_events_are_counted_exactly_beyond_the_storage_limit() {
 fn the_check_ends_at_the_time_limit() {
     let mut settings = Settings::default();
     settings.limits.time = Some(Duration::ZERO);
-    let analysis = settings
-        .check(&read(&lines(THREE, "*@2: z=3@4")), Model::Watch)
+    let analysis = Model::Watch
+        .check(&read(&lines(THREE, "*@2: z=3@4")), &settings)
         .unwrap();
     assert_eq!((analysis.verdict, analysis.keys.unknown), (Verdict::Unknown, 3));
     assert!(analysis.reached_time_limit());

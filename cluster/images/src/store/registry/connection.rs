@@ -76,7 +76,7 @@ pub fn tls_problem(error: &reqwest::Error, registry: &str) -> Option<Problem> {
         ),
         rustls::Error::InvalidMessage(_) => (
             "the server does not speak TLS".to_owned(),
-            "to use plain HTTP, mark the registry as insecure, as `harness docs registries` shows".to_owned(),
+            "to use plain HTTP, mark the registry as insecure, as `harness docs images` shows".to_owned(),
         ),
         _ => return None,
     };

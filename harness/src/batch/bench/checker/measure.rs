@@ -5,7 +5,7 @@
 
 use anyhow::{Context, Result};
 use checker::online::Decrees;
-use checker::{Model, Options, Verdict};
+use checker::{Model, Settings, Verdict};
 use nix::sys::resource::{Resource, UsageWho, getrusage, setrlimit};
 use serde::{Deserialize, Serialize};
 use std::fs::File;
@@ -49,11 +49,11 @@ const ADDRESS_SPACE_MAX: u64 = 6 << 30;
 
 /// Measures reading and checking a file. Must run in a separate process, because it limits the process's
 /// memory.
-pub fn check(path: &Path, model: Model, options: &Options) -> Result<Measured> {
+pub fn check(path: &Path, model: Model, options: &Settings) -> Result<Measured> {
     let scan = scan(path)?;
     let read = time(|| Ok(history::read_file(path)?))?;
     let history = read.value;
-    let check = time(|| Ok(checker::check_with(&history, model, options)?))?;
+    let check = time(|| Ok(model.check(&history, options)?))?;
     let analysis = check.value;
     Ok(Measured {
         events: history.events,

@@ -15,6 +15,7 @@ use std::fs::File;
 use std::os::fd::AsFd;
 use std::path::Path;
 use tokio_util::io::ReaderStream;
+use walkdir::WalkDir;
 
 const LISTED_MAX: usize = 500;
 /// Maximum depth of the directories that are listed.
@@ -87,26 +88,18 @@ impl OpenFile {
 /// Lists the files of a run, excluding symlinks. Also returns the number of files omitted after the first
 /// [`LISTED_MAX`].
 pub fn list(run: &Path) -> (Vec<RunFile>, usize) {
-    let mut files = Vec::new();
-    let mut omitted = 0;
-    let mut directories = vec![(run.to_owned(), String::new(), 0)];
-    while let Some((directory, prefix, depth)) = directories.pop() {
-        for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
-            let (Ok(kind), Ok(name)) = (entry.file_type(), entry.file_name().into_string()) else {
-                continue;
-            };
-            let path = format!("{prefix}{name}");
-            if kind.is_dir() && depth < DEPTH_MAX {
-                directories.push((entry.path(), format!("{path}/"), depth + 1));
-            } else if kind.is_file() && files.len() < LISTED_MAX {
-                let bytes = entry.metadata().map_or(0, |metadata| metadata.len());
-                files.push(RunFile { path, bytes });
-            } else if kind.is_file() {
-                omitted += 1;
-            }
-        }
-    }
+    let entries = WalkDir::new(run).max_depth(DEPTH_MAX + 1).into_iter().flatten();
+    let mut files = entries
+        .filter(|entry| entry.file_type().is_file())
+        .filter_map(|file| {
+            let path = file.path().strip_prefix(run).ok()?.to_str()?.to_owned();
+            let bytes = file.metadata().map_or(0, |metadata| metadata.len());
+            Some(RunFile { path, bytes })
+        })
+        .collect::<Vec<_>>();
     files.sort_by_cached_key(|file| (file.path.matches('/').count(), file.path.clone()));
+    let omitted = files.len().saturating_sub(LISTED_MAX);
+    files.truncate(LISTED_MAX);
     (files, omitted)
 }
 

@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::plan::Plan;
 use crate::plan::workload::{PlannedOperation, Repeat};
 use anyhow::Result;
-use checker::{AnyModel, Finding, Limits, Settings, Severity, ShrinkBudget};
+use checker::{Finding, Limits, Model, Settings, Severity, ShrinkBudget};
 use futures_util::future::join_all;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -64,7 +64,7 @@ pub async fn read_again(readers: &mut [Reader], plan: &Plan, history: &Path, end
 }
 
 /// The invalid keys of the history so far, if any of them seems to have lost data.
-fn suspects(file: &Path, model: AnyModel, limits: Limits) -> Result<BTreeSet<u64>> {
+fn suspects(file: &Path, model: Model, limits: Limits) -> Result<BTreeSet<u64>> {
     let history = history::read_file(file)?;
     let mut settings = complete_settings(Settings::default(), &history);
     (settings.limits, settings.shrink) = (limits, ShrinkBudget::Nothing);

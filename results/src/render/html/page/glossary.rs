@@ -4,7 +4,7 @@
 
 use crate::document::Results;
 use crate::text;
-use checker::{AnyModel, Capability};
+use checker::{Capability, Model};
 use evidence::coverage::Coverage;
 use history::fault::PacketEffect;
 use history::{Fault, History};
@@ -115,7 +115,7 @@ fn is_whole_word(text: &str, range: Range<usize>) -> bool {
 
 /// The terms that a report may use outside its sentences, and whether this report uses each.
 fn terms(results: &Results, coverage: &Coverage) -> [(&'static str, bool); 15] {
-    let model = AnyModel::from_name(&results.model);
+    let model = Model::from_name(&results.model);
     let consistency = results.consistency.as_deref();
     let has_faults = !coverage.faults.is_empty();
     let any_fault = |is_wanted: fn(&Fault) -> bool| coverage.faults.iter().any(|span| is_wanted(&span.fault));

@@ -5,7 +5,7 @@ use crate::document::phases::SHRINK;
 use crate::document::{Ground, Results};
 use crate::run::Run;
 use crate::text::{self, count, counted, seconds, times, visible};
-use checker::{AnyAnalysis, Verdict};
+use checker::{Analysis, Verdict};
 use std::collections::BTreeSet;
 
 /// A key figure.
@@ -182,7 +182,7 @@ fn no_quorum(data: &Run<'_>) -> Tile {
     Tile::new("No quorum for", format!("{duration_s:.1} s"), note)
 }
 
-fn check(analysis: &AnyAnalysis) -> Tile {
+fn check(analysis: &Analysis) -> Tile {
     let note = match analysis.verdict {
         // Neither a violation nor an order of the transactions was found.
         Verdict::Unknown if analysis.undecided.is_empty() => "no proof was found",

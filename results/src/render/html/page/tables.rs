@@ -4,7 +4,7 @@ use crate::document::versions::VersionMixRow;
 use crate::document::{Check, Environment, Results, RunInfo, SystemRow};
 use crate::run::Run;
 use crate::text::{binary, count, counted, file_size, names, seconds, stretch, visible};
-use checker::{AnyAnalysis, Capability};
+use checker::{Analysis, Capability};
 use evidence::coverage::{Coverage, Tally};
 
 /// Operations under one kind of fault.
@@ -127,12 +127,12 @@ pub fn sign(check: &Check) -> (&'static str, &'static str) {
 }
 
 /// Whether an independent checker verified the verdict's proof. Individual anomalies need no proof.
-pub fn is_verified(analysis: &AnyAnalysis) -> bool {
+pub fn is_verified(analysis: &Analysis) -> bool {
     let has_proofs = !analysis.model.has(Capability::Anomalies) || analysis.isolation.is_some();
     has_proofs && analysis.violations.iter().all(|it| it.shrink.verified)
 }
 
-pub fn checker_note(analysis: &AnyAnalysis) -> String {
+pub fn checker_note(analysis: &Analysis) -> String {
     let searched = match analysis.stats.states {
         0 => "no search needed".to_owned(),
         states => format!(

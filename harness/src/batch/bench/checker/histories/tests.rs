@@ -43,11 +43,11 @@ fn the_checker_finds_the_planned_verdict() {
                 time: Some(std::time::Duration::from_secs(60)),
                 memory_bytes: Some(1 << 30),
             };
-            let options = checker::Options {
+            let options = checker::Settings {
                 limits,
-                ..checker::Options::default()
+                ..checker::Settings::default()
             };
-            let analysis = checker::check_with(&history, case.plan.kind.model(), &options).unwrap();
+            let analysis = case.plan.kind.model().check(&history, &options).unwrap();
             let expected = match case.plan.wrong {
                 Some(_) => Verdict::Invalid,
                 None => Verdict::Valid,

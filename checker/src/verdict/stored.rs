@@ -1,7 +1,6 @@
 //! Reads codes and sentences in their stored form. No other code looks inside either.
 //!
-//! The fields of [`Violation`](crate::Violation) and of `results.json` are frozen, and have no place for a
-//! rule or the name of a kind. A stored code may also come from another version.
+//! `results.json` has no field for a rule or the name of a kind, and a stored code may come from another version.
 
 use crate::EXPECTED;
 

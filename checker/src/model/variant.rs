@@ -1,19 +1,30 @@
-//! The frozen enum of models. A variant is only a name: `models` declares the model, and new models get no
-//! variant, because that would break the programs that match on the enum.
+//! The enum of models. A variant is only a name: `models` maps it to its definition.
+
+use super::Definition;
+use std::hash::{Hash, Hasher};
 
 macro_rules! variants {
     ($($(#[$attribute:meta])* $model:ident,)*) => {
-        /// A built-in model. The list is frozen; [`AnyModel`](crate::AnyModel) also covers newer and custom
-        /// models.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
-        #[serde(rename_all = "kebab-case")]
+        /// The rules that a history has to follow: a built-in model, or a [custom](Model::custom) one.
+        ///
+        /// ```
+        /// use checker::{Model, Settings, Verdict};
+        ///
+        /// let history = history::read_bytes(br#"{"process":0,"type":"invoke","f":"push","value":1}"#)?;
+        /// assert_eq!(Model::from_name("stack"), Some(Model::Stack));
+        /// assert_eq!(Model::Stack.check(&history, &Settings::default())?.verdict, Verdict::Valid);
+        /// # Ok::<(), Box<dyn std::error::Error>>(())
+        /// ```
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum Model {
             $($(#[$attribute])* $model,)*
+            /// The result of [`Model::custom`].
+            Custom(CustomModel),
         }
 
         impl Model {
-            /// All variants.
-            pub const ALL: [Model; 29] = [$(Model::$model),*];
+            /// All built-in models.
+            pub const ALL: [Model; [$(Model::$model),*].len()] = [$(Model::$model),*];
         }
     };
 }
@@ -29,7 +40,6 @@ variants! {
     /// Several registers that transactions read and write atomically.
     MultiRegister,
     /// A string with get, put and append.
-    #[serde(rename = "append-string-kv")]
     AppendString,
     /// A list with append and a read of the whole list.
     Append,
@@ -78,6 +88,34 @@ variants! {
     /// Accounts with a constant total.
     Bank,
     /// A register whose values have growing versions. Failed operations never count, even with
-    /// [`Options::strict_fail`](crate::Options::strict_fail).
+    /// [`Settings::strict_fail`](crate::Settings::strict_fail).
     VersionedRegister,
+}
+
+/// The definition of a custom model. It equals only itself.
+#[derive(Clone, Copy)]
+pub struct CustomModel(pub(crate) &'static Definition);
+
+impl PartialEq for CustomModel {
+    fn eq(&self, other: &CustomModel) -> bool {
+        std::ptr::eq(self.0, other.0)
+    }
+}
+
+impl Eq for CustomModel {}
+
+impl Hash for CustomModel {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        std::ptr::hash(self.0, state);
+    }
+}
+
+// A check keeps its state to itself, except for the first error of a custom model.
+impl std::panic::UnwindSafe for CustomModel {}
+impl std::panic::RefUnwindSafe for CustomModel {}
+
+impl std::fmt::Debug for CustomModel {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.0.names[0])
+    }
 }
