@@ -5,8 +5,6 @@
 //!
 //! Read next: `layers` for environment variables and `harness.toml`, `values` for the parsers.
 
-mod bench;
-mod bench_checker;
 mod campaign;
 mod check;
 mod choices;
@@ -26,15 +24,12 @@ mod repeated_nemesis;
 mod replay;
 mod report;
 mod run;
-mod scorecard;
 mod shrink;
 mod shrink_run;
 mod store;
 mod test;
 mod values;
 
-pub use bench::{BenchFormat, BenchOptions, BenchSystem, DieWithParentOptions};
-pub use bench_checker::{BenchCommand, CheckerBenchFormat, CheckerBenchOptions, MeasuredCheckOptions};
 pub use campaign::{CampaignFormat, CampaignOptions};
 pub use check::CheckOptions;
 pub use config_schema::schema as config_schema;
@@ -48,7 +43,6 @@ pub use paxos_node::PaxosNodeOptions;
 pub use replay::{Part, ReplayOptions};
 pub use report::ReportOptions;
 pub use run::{Evidence, RunArgs};
-pub use scorecard::{ScheduleName, ScorecardFormat, ScorecardOptions};
 pub use shrink::ShrinkOptions;
 pub use shrink_run::ShrinkRunOptions;
 pub use store::{GcOptions, ListFormat, ListOptions, Listing, PageOptions, RunOptions, ServeOptions};
@@ -113,10 +107,6 @@ pub enum Command {
     },
     /// Run many tests over systems, workloads and faults, and group their similar findings
     Campaign(Box<CampaignOptions>),
-    /// Measure how many planted bugs the harness finds, and how soon
-    Scorecard(Box<ScorecardOptions>),
-    /// Measure the speed of the built-in Paxos, etcd or the checker
-    Bench(Box<BenchOptions>),
     /// Check a descriptor, or list the faults that this machine supports
     Doctor(DoctorOptions),
     /// Remove leftover faults and processes from remote hosts
@@ -155,9 +145,6 @@ pub enum Command {
     /// Run one node of the built-in Paxos (started by `harness test`)
     #[command(hide = true)]
     PaxosNode(PaxosNodeOptions),
-    /// Run a program that dies with its parent process (started by `harness bench`)
-    #[command(name = "tied", hide = true)]
-    DieWithParent(DieWithParentOptions),
     /// Serve a run on another machine (started by `harness test --hosts`)
     #[command(hide = true)]
     Agent {
@@ -168,9 +155,6 @@ pub enum Command {
         #[arg(long)]
         devices: bool,
     },
-    /// Check one history and measure it (started by `harness bench checker`)
-    #[command(hide = true)]
-    CheckMeasured(MeasuredCheckOptions),
 }
 
 /// File formats with a schema.
@@ -184,8 +168,6 @@ pub enum SchemaFormat {
     Events,
     /// campaign.json
     Campaign,
-    /// scorecard.json
-    Scorecard,
     /// shrink.json
     Shrink,
     /// Descriptor of a system (system.toml), for editors

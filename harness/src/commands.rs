@@ -1,11 +1,8 @@
 //! Runs the commands: one file per command, and the output functions that they share.
 
-mod bench;
-mod bench_checker;
 mod campaign;
 mod check;
 mod completions;
-mod die_with_parent;
 mod docs;
 mod doctor;
 mod export;
@@ -20,7 +17,6 @@ mod pull;
 mod replay;
 mod report;
 mod schema;
-mod scorecard;
 mod serve;
 mod show;
 mod shrink;
@@ -46,11 +42,7 @@ pub fn run(cli: Cli) -> ExitCode {
     // The exit code of these commands is their verdict, which must be kept even if their output is lost.
     let has_verdict = matches!(
         cli.command,
-        Command::Test(_)
-            | Command::Check(_)
-            | Command::Replay(_)
-            | Command::Campaign(_)
-            | Command::Scorecard(_)
+        Command::Test(_) | Command::Check(_) | Command::Replay(_) | Command::Campaign(_)
     );
     exit::catch_panics(move || {
         let code = match cli.command {
@@ -68,8 +60,6 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::Man { output } => man::man(output.as_deref()),
             Command::Doctor(options) => doctor::doctor(&options),
             Command::Campaign(options) => campaign::campaign(&options),
-            Command::Scorecard(options) => scorecard::scorecard(&options),
-            Command::Bench(options) => bench::bench(&options),
             Command::Heal { hosts } => heal::heal(&hosts),
             Command::Agent { directory, devices } => Ok(exit::of_service(agent::run(&directory, devices))),
             Command::Export(options) => export::export(&options),
@@ -77,8 +67,6 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::Schema { format } => Ok(schema::schema(format)),
             Command::Docs { page } => Ok(docs::docs(page.as_deref())),
             Command::PaxosNode(options) => Ok(paxos_node::run(options)),
-            Command::DieWithParent(options) => die_with_parent::run(&options),
-            Command::CheckMeasured(options) => bench_checker::check_measured(&options),
         };
         let code = code.unwrap_or_else(|error| fail(&error));
         if has_verdict {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The workspace crates that each crate may depend on, including in tests and benches.
-const ALLOWED: [(&str, &[&str]); 21] = [
+const ALLOWED: [(&str, &[&str]); 22] = [
     ("workspace-hack", &[]),
     ("harness-client", &[]),
     ("test-support", &[]),
@@ -44,6 +44,17 @@ const ALLOWED: [(&str, &[&str]); 21] = [
             "evidence",
             "payload",
             "steps",
+            "test-support",
+        ],
+    ),
+    (
+        "measure",
+        &[
+            "history",
+            "checker",
+            "evidence",
+            "paxos",
+            "results",
             "test-support",
         ],
     ),

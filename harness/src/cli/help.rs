@@ -15,7 +15,7 @@ const FIRST_COMMANDS: &str = "
   harness check history.edn                 check a recorded history";
 
 /// The visible commands by heading, in the order of `harness --help`.
-const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
+const COMMAND_GROUPS: [(&str, &[&str]); 4] = [
     (
         "Everyday commands",
         &[
@@ -28,7 +28,6 @@ const COMMAND_GROUPS: [(&str, &[&str]); 5] = [
         &["campaign", "pull", "heal"],
     ),
     ("Editors and shells", &["schema", "man", "completions"]),
-    ("Tools for maintainers of the harness", &["scorecard", "bench"]),
 ];
 
 /// The commands whose `-h` shows only the common arguments.
@@ -210,11 +209,5 @@ mod tests {
                 assert!(group.contains(option), "{option} is missing in\n{group}");
             }
         }
-    }
-
-    #[test]
-    fn the_long_helps_of_measurements_explain_their_tables() {
-        assert!(help(&["harness", "scorecard", "--help"]).contains("median, worst"));
-        assert!(help(&["harness", "bench", "checker", "--help"]).contains("x decode"));
     }
 }

@@ -441,8 +441,6 @@ mod tests {
             ("30".into(), "z".into())
         );
         assert_eq!(typed.origins["rate"], Origin::CommandLine);
-        let scorecard = directory.resolve(&["scorecard"]).unwrap();
-        assert_eq!(raw(&scorecard, "rate"), "10");
     }
 
     #[test]

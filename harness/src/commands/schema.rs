@@ -11,7 +11,6 @@ pub fn schema(format: SchemaFormat) -> ExitCode {
         SchemaFormat::Events => crate::ui::events::schema(),
         SchemaFormat::Descriptor => descriptor::schema(),
         SchemaFormat::Campaign => crate::batch::campaign::document::schema(),
-        SchemaFormat::Scorecard => crate::batch::scorecard::document::schema(),
         SchemaFormat::Shrink => crate::batch::shrink::document::schema(),
         SchemaFormat::Schedule => nemesis::schedule::schema(),
         SchemaFormat::Config => crate::cli::config_schema(),

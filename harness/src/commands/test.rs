@@ -256,7 +256,7 @@ async fn print_hint(plan: &Plan, site: &Site, mut interrupt: Interrupt) {
 fn publish(results: &Results, directory: Option<&str>, options: &TestOptions, events: &Events) -> u8 {
     events.finish(results, directory);
     // Not for child processes: the parent of a series writes one report for all runs, and the runs
-    // of a scorecard or a replay say nothing new about the tested commit.
+    // of a campaign or a replay say nothing new about the tested commit.
     if options.die_with.is_none() {
         let (junit, markdown) = (options.junit.as_deref(), options.markdown.as_deref());
         ci::publish(&[(results, directory)], junit, markdown);

@@ -1,6 +1,5 @@
 //! The commands besides `test` and `check`, their options, and the manual.
 
-mod bench;
 mod campaign;
 mod compose;
 mod config;
@@ -10,7 +9,6 @@ mod manual;
 mod own_files;
 mod refusals;
 mod replay;
-mod scorecard;
 mod series;
 mod serve;
 mod shrink;

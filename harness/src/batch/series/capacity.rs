@@ -74,11 +74,6 @@ impl Capacity {
         self.at_once
     }
 
-    /// The minimum number of parallel runs, regardless of load.
-    pub fn least(&self) -> usize {
-        self.least
-    }
-
     /// Measures the CPU usage since the last call. `runs` is the number of runs in progress.
     pub fn measure(&mut self, runs: usize) {
         let now = Ticks::read();

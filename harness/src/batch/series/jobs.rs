@@ -1,4 +1,4 @@
-//! Executes the runs of a campaign or a scorecard in parallel.
+//! Executes the runs of a series or a campaign, in parallel if the capacity allows that.
 
 use super::capacity::{self, Capacity};
 use crate::batch::child;

@@ -166,11 +166,6 @@ pub fn for_system(system: &str) -> impl Iterator<Item = &'static Scenario> {
     ALL.iter().filter(move |scenario| scenario.system == system)
 }
 
-/// The first scenario that reveals this planted bug.
-pub fn for_bug(bug: &str) -> Option<&'static Scenario> {
-    ALL.iter().find(|scenario| scenario.bugs.contains(&bug))
-}
-
 /// The scenario of this name, of any system.
 pub fn find(name: &str) -> Option<&'static Scenario> {
     ALL.iter().find(|scenario| scenario.name == name)
@@ -222,13 +217,16 @@ mod tests {
     #[test]
     fn every_planted_bug_has_a_scenario_and_every_scenario_names_planted_bugs() {
         for bug in paxos::Bug::ALL {
-            assert!(for_bug(bug.name()).is_some(), "{}", bug.name());
+            assert!(
+                ALL.iter().any(|it| it.bugs.contains(&bug.name())),
+                "{}",
+                bug.name()
+            );
         }
         let is_planted = |name: &&str| paxos::Bug::ALL.iter().any(|bug| bug.name() == *name);
         for scenario in ALL.iter() {
             assert!(scenario.bugs.iter().all(is_planted), "{}", scenario.name);
         }
-        assert!(for_bug("no-such-bug").is_none());
     }
 
     #[test]

@@ -5,7 +5,7 @@ use crate::place::{HARNESS, LIGHT, Place, err, out, processes_of, wait_until};
 use crate::timed::terminal::Terminal;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use test_support::{NAMESPACES, isolate, require};
+use test_support::isolate;
 
 use std::process::{Child, Output, Stdio};
 
@@ -102,16 +102,6 @@ fn assert_ends_at_sigterm(arguments: &str, wait: impl Fn(&Place, &Terminal)) {
 #[test]
 fn a_series_ends_at_sigterm_on_a_terminal() {
     assert_ends_at_sigterm("test --test-count 3 --time-limit 100 --rate 100", |place, _| {
-        wait_until("an operation", || has_operations(place))
-    });
-}
-
-#[test]
-#[ignore = "needs namespaces"]
-fn a_scorecard_ends_at_sigterm_on_a_terminal() {
-    require(&[NAMESPACES]);
-    let arguments = "scorecard --bugs decide-on-minority --seeds 2 --time-limit 100";
-    assert_ends_at_sigterm(arguments, |place, _| {
         wait_until("an operation", || has_operations(place))
     });
 }

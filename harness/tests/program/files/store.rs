@@ -293,7 +293,7 @@ fn completions_and_the_manual_have_every_command() {
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let script = harness(&["completions", shell]);
         assert_eq!(script.status.code(), Some(0));
-        for word in ["scorecard", "nemesis-interval", "until-invalid"] {
+        for word in ["campaign", "nemesis-interval", "until-invalid"] {
             assert!(out(&script).contains(word), "{shell} does not know {word}");
         }
     }

@@ -1,5 +1,5 @@
-//! The scenarios of the built-in Paxos: the correct system passes each of them. `tests/scorecard.rs` checks
-//! that they find their bugs. The scenarios of other systems are tested in those systems' modules.
+//! The scenarios of the built-in Paxos: the correct system passes each of them, and they find their
+//! bugs. The scenarios of other systems are tested in those systems' modules.
 
 use crate::place::{DENSE, Place, err, isolated_nodes, out, two_at_a_time};
 use serde_json::Value;
@@ -99,5 +99,30 @@ fn a_scenario_belongs_to_a_system_and_has_to_exist() {
         let output = place.run(arguments);
         assert!(!output.status.success());
         assert!(err(&output).contains(complaint), "{}", err(&output));
+    }
+}
+
+/// Some scenarios depend on milliseconds. This test looks
+/// for the first bug of each scenario, or for all bugs with `SCENARIO_BUGS=9`.
+#[test]
+#[ignore = "needs namespaces, FUSE, luck"]
+fn soak_every_scenario_finds_its_bug() {
+    require(&[NAMESPACES, FUSE]);
+    let bugs_max = std::env::var("SCENARIO_BUGS").map_or(1, |count| count.parse().unwrap());
+    let harness = |arguments: &str| Place::new().run(&Vec::from_iter(arguments.split(' ')));
+    let scenarios: Vec<Value> =
+        serde_json::from_slice(&harness("list scenarios --format json").stdout).unwrap();
+    for scenario in scenarios.iter().filter(|scenario| scenario["system"] == "paxos") {
+        let name = scenario["name"].as_str().unwrap();
+        for bug in scenario["bugs"].as_str().unwrap().split(' ').take(bugs_max) {
+            // This bug is safe but makes no progress, which the evidence rules report as unknown.
+            let expected = if bug == "need-all-acceptors" { 2 } else { 1 };
+            let test = format!("test --schedule {name} --bug {bug} --fail-fast --time-limit 30 --rate 1500");
+            hunt(&test, 12, |seed| {
+                let output = harness(&format!("{test} --seed {seed}"));
+                output.status.code() == Some(expected)
+                    && (expected == 1 || String::from_utf8_lossy(&output.stdout).contains("up and connected"))
+            });
+        }
     }
 }
