@@ -1,15 +1,13 @@
 //! The rules for a series of runs: when the series ends, and its exit code.
 //!
-//! `commands/test/series.rs` starts the runs. Read next: [`jobs`] for parallel runs.
+//! Read next: [`jobs`], which executes the runs of `--test-count` and of campaigns.
 
 pub mod capacity;
 pub mod display;
 pub mod jobs;
 
 use crate::process::exit;
-use results::document::CrashRow;
-use results::text::{count, line};
-use std::fmt::Write;
+use results::text::count;
 
 /// Formats the number of runs that found a problem, per hour of wall-clock time: `96 finds per hour`.
 pub fn finds_per_hour(finds: usize, took_s: f64) -> String {
@@ -44,7 +42,7 @@ pub struct Tally {
 }
 
 /// After this many errors in a row, further runs would most likely fail too.
-const CONSECUTIVE_ERRORS_MAX: u32 = 3;
+pub const CONSECUTIVE_ERRORS_MAX: u32 = 3;
 
 impl Tally {
     pub fn add(&mut self, code: u8) {
@@ -117,56 +115,6 @@ impl SeriesRules {
     }
 }
 
-/// The crashes of a series, deduplicated by signature.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Crashes(Vec<DistinctCrash>);
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct DistinctCrash {
-    signature: String,
-    /// Description of the first such crash.
-    sentence: String,
-    runs: usize,
-}
-
-impl Crashes {
-    pub fn add(&mut self, crashes: &[CrashRow]) {
-        let mut signatures: Vec<&str> = crashes.iter().map(|crash| crash.signature.as_str()).collect();
-        signatures.sort_unstable();
-        signatures.dedup();
-        for signature in signatures {
-            if let Some(known) = self.0.iter_mut().find(|known| known.signature == signature) {
-                known.runs += 1;
-                continue;
-            }
-            let first = crashes.iter().find(|crash| crash.signature == signature);
-            self.0.extend(first.map(|crash| DistinctCrash {
-                signature: crash.signature.clone(),
-                sentence: crash.sentence.clone(),
-                runs: 1,
-            }));
-        }
-    }
-
-    /// Lists the distinct crashes, the most frequent first. Empty without crashes.
-    pub fn summary(&self, runs: u32) -> String {
-        let mut crashes: Vec<&DistinctCrash> = self.0.iter().collect();
-        crashes.sort_by_key(|crash| std::cmp::Reverse(crash.runs));
-        let mut text = String::new();
-        for crash in crashes {
-            let (sentence, signature) = (line(&crash.sentence), line(&crash.signature));
-            // Writing to a string cannot fail.
-            let _ = writeln!(
-                text,
-                " crash in {} of {}: {sentence}\n   cause: {signature}",
-                count(crash.runs),
-                count(runs)
-            );
-        }
-        text
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -175,29 +123,6 @@ mod tests {
         let mut tally = Tally::default();
         codes.iter().for_each(|code| tally.add(*code));
         tally
-    }
-
-    #[test]
-    fn crashes_are_grouped_by_signature() {
-        let crash = |at_s: f64, status: i32| -> CrashRow {
-            let signature = format!("exit status {status}");
-            let sentence = format!("n1 crashed {at_s:.1} s after the start: {signature}.");
-            serde_json::from_value(serde_json::json!({
-                "node": "n1", "at_s": at_s, "times": 1, "status": status, "signal": null,
-                "code": "no-unexpected-exit", "sentence": sentence, "log": [], "signature": signature,
-            }))
-            .unwrap()
-        };
-        let mut crashes = Crashes::default();
-        assert_eq!(crashes.summary(0), "");
-        crashes.add(&[crash(1.0, 3)]);
-        crashes.add(&[crash(2.0, 1), crash(2.5, 1)]);
-        crashes.add(&[crash(3.0, 1)]);
-        let summary = crashes.summary(4);
-        let first =
-            " crash in 2 of 4: n1 crashed 2.0 s after the start: exit status 1.\n   cause: exit status 1\n";
-        assert!(summary.starts_with(first), "{summary}");
-        assert!(summary.contains(" crash in 1 of 4: "), "{summary}");
     }
 
     #[test]

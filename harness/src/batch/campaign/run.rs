@@ -65,12 +65,39 @@ impl Job {
     }
 
     fn row(&self, results: &Result<Results>, took: Duration) -> RunRow {
+        let Combination {
+            system,
+            workload,
+            nemesis,
+            ..
+        } = self.combination.clone();
         let mut row = RunRow {
-            index: self.index,
-            seed: self.seed,
-            system: self.combination.system.clone(),
-            workload: self.combination.workload.clone(),
-            nemesis: self.combination.nemesis.clone(),
+            system,
+            workload,
+            nemesis,
+            took_s: took.as_secs_f64(),
+            ..RunRow::new(self.index, self.seed, results)
+        };
+        if let Ok(Results {
+            crash_points: Some(points),
+            ..
+        }) = results
+        {
+            row.disk_steps = DiskSteps::of_run(&row.system, &points.steps);
+        }
+        row
+    }
+}
+
+impl RunRow {
+    /// Summarizes the results of a run, without its combination.
+    pub fn new(index: u64, seed: u64, results: &Result<Results>) -> RunRow {
+        let mut row = RunRow {
+            index,
+            seed,
+            system: String::new(),
+            workload: String::new(),
+            nemesis: String::new(),
             verdict: Outcome::Error,
             sentence: String::new(),
             violations: Vec::new(),
@@ -80,7 +107,7 @@ impl Job {
             suspicion: None,
             meeting_point: None,
             faults: 0,
-            took_s: took.as_secs_f64(),
+            took_s: 0.0,
             main_phase_s: None,
             command: Vec::new(),
             directory: None,
@@ -108,9 +135,6 @@ impl Job {
                 row.meeting_point = results.meeting_point().map(str::to_owned);
                 row.main_phase_s = Some(results.duration_s);
                 row.faults = results.faults.len();
-                if let Some(points) = &results.crash_points {
-                    row.disk_steps = DiskSteps::of_run(&row.system, &points.steps);
-                }
             }
             Err(error) => row.sentence = line(&format!("No results: {error:#}.")),
         }

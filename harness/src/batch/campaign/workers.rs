@@ -6,6 +6,7 @@ use super::queue::Queue;
 use super::run::{Job, RUNNING};
 use super::{page, retention};
 use crate::batch::child::one_at_a_time;
+use crate::batch::series::CONSECUTIVE_ERRORS_MAX;
 use crate::batch::series::capacity::Capacity;
 use crate::batch::series::display::Display;
 use crate::batch::series::jobs::{self, Jobs};
@@ -15,10 +16,6 @@ use results::Outcome;
 use results::text::{capitalized, counted, visible};
 use std::path::Path;
 use std::time::Instant;
-
-/// After this many consecutive errors, further runs would most likely fail too. The campaign stops only after
-/// every combination has had a chance. A combination that begins with this many errors is skipped.
-const CONSECUTIVE_ERRORS_MIN: usize = 3;
 
 struct Runs<'a> {
     campaign: &'a mut Campaign,
@@ -36,6 +33,7 @@ struct Runs<'a> {
     earlier_runs: usize,
     /// Number of errors since the last verdict.
     errors: usize,
+    /// The campaign stops after this many errors in a row, so that every combination has had a chance.
     errors_max: usize,
     /// Whether several runs may be in progress.
     is_parallel: bool,
@@ -75,7 +73,8 @@ impl Runs<'_> {
         let runs = &self.campaign.runs[self.earlier_runs..];
         let always_fails = |combination: &&Combination| {
             let mut own = runs.iter().filter(|run| combination.has(run));
-            own.clone().count() >= CONSECUTIVE_ERRORS_MIN && own.all(|run| run.verdict == Outcome::Error)
+            own.clone().count() >= CONSECUTIVE_ERRORS_MAX as usize
+                && own.all(|run| run.verdict == Outcome::Error)
         };
         self.campaign
             .combinations
@@ -177,7 +176,7 @@ pub async fn run_all(
         errors: 0,
         is_parallel: true,
         repetitions: 0,
-        errors_max: CONSECUTIVE_ERRORS_MIN.max(campaign.combinations.len()),
+        errors_max: (CONSECUTIVE_ERRORS_MAX as usize).max(campaign.combinations.len()),
         campaign,
         directory,
         running: &running,
