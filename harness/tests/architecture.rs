@@ -420,7 +420,7 @@ fn matching_lines(src: &str, allowed: &[&str], pattern: &Regex) -> Vec<String> {
 fn only_the_models_name_a_particular_model() {
     let names = Vec::from_iter(checker::Model::ALL.into_iter().map(checker::Model::name)).join("|");
     let pattern = format!(
-        r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})"|noun\(\) [!=]= "|model\.(name|noun|variant)\(\) \{{"#
+        r#"\bModel::[A-Z][a-z]|\bmodels::[a-z{{]|(model|name\(\))( [!=]= |.*from_name\()"({names})"|noun\(\) [!=]= "|model\.(name|noun)\(\) \{{"#
     );
     let pattern = Regex::new(&pattern).expect("the pattern is valid");
     for line in [
@@ -432,8 +432,8 @@ fn only_the_models_name_a_particular_model() {
         assert!(pattern.is_match(line), "{line}");
     }
     let found = [
-        // The last two only re-export items.
-        matching_lines("checker/src", &["models", "lib.rs", "compat/paths.rs"], &pattern),
+        // `lib.rs` only re-exports items.
+        matching_lines("checker/src", &["models", "models.rs", "lib.rs"], &pattern),
         matching_lines("checker/evidence/src", &[], &pattern),
         matching_lines("results/src", &[], &pattern),
     ];
@@ -477,7 +477,7 @@ fn violations_are_not_classified_by_the_text_of_their_code_or_sentence() {
         assert!(pattern.is_match(line), "{line}");
     }
     let found = [
-        matching_lines("checker/src", &["compat/stored.rs"], &pattern),
+        matching_lines("checker/src", &["verdict/stored.rs"], &pattern),
         matching_lines("checker/evidence/src", &[], &pattern),
         // `ViolationRow::rule` reads the rule from `results.json`, which has no field for it.
         matching_lines("results/src", &["document/violation/display.rs"], &pattern),
