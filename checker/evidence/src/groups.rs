@@ -1,18 +1,27 @@
 //! The groups of similar findings that the search of a run has recorded.
 
-use crate::{notes, other_findings, stepped_stall};
-use history::History;
+use crate::rounds::has_stepped_cause;
+use crate::{notes, stepped_stall};
+use history::{Cause, History};
 use steps::{FindingGroup, Signature};
 
 /// The groups, the worst first. Omits the stalls that do not count, and groups that name a file outside the run's directory.
 pub fn finding_groups(history: &History) -> Vec<FindingGroup> {
-    let others = other_findings(history);
+    let mut groups = Vec::from_iter(notes::FINDING_GROUP.all(history));
+    // A run can also end between the notes of two groups.
+    if let Some(interim) = notes::INTERIM_FINDINGS.last(history)
+        && interim.groups.len() > groups.len()
+    {
+        groups = interim.groups;
+    }
     let counts = |(position, group): &(usize, FindingGroup)| match (&group.signature, position) {
         (Signature::Stall { .. }, 0) => stepped_stall(history).is_some(),
-        (Signature::Stall { .. }, _) => group.to_other_finding().is_some_and(|it| others.contains(&it)),
+        (Signature::Stall { .. }, _) => {
+            group.symptom.is_none() || !has_stepped_cause(history, &[Cause::NotSent])
+        }
         (Signature::Violation { .. } | Signature::Crash { .. }, _) => true,
     };
-    let groups = notes::FINDING_GROUP.all(history).enumerate().filter(counts);
+    let groups = groups.into_iter().enumerate().filter(counts);
     groups.map(|(_, group)| group).filter(has_plain_files).collect()
 }
 

@@ -55,7 +55,7 @@ pub use groups::finding_groups;
 pub use notes::Fallback;
 pub use notes::LoopbackCall;
 pub use notes::OperatorNote;
-pub use notes::{MACHINE_LIMIT_NOTE, machine_limit};
+pub use notes::{InterimFindings, MACHINE_LIMIT_NOTE, machine_limit};
 pub use operator::futile_operator_requests;
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;

@@ -68,6 +68,21 @@ impl ConsoleNote {
     }
 }
 
+/// The findings of a search that is still going on. The last such note stands in for the notes that the end of the search
+/// writes, if the run never got that far.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct InterimFindings {
+    /// The worst first, each with its first example.
+    pub groups: Vec<FindingGroup>,
+    /// The stall of the first group.
+    pub stall: Option<StallNote>,
+}
+
+impl InterimFindings {
+    /// The kind of the note.
+    pub const NOTE: &str = "interim-findings";
+}
+
 /// What a run has done without, after an attempt had failed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Fallback {
@@ -243,6 +258,7 @@ kinds! {
     FAULT_NAME: FaultName = FaultName::NOTE;
     FINAL_READS: u64 = history::timeline::FINAL_READS_NOTE;
     FINDING_GROUP: FindingGroup = FindingGroup::NOTE;
+    INTERIM_FINDINGS: InterimFindings = InterimFindings::NOTE;
     LOOPBACK_CALL: LoopbackCall = LoopbackCall::NOTE;
     MACHINE_LIMIT: String = MACHINE_LIMIT_NOTE;
     MISFIT: String = steps::MISFIT_NOTE;

@@ -68,10 +68,15 @@ pub fn no_stepped_rounds(history: &History) -> Option<String> {
     notes::UNSTEPPED.last(history)
 }
 
+fn recorded_stall(history: &History) -> Option<StallNote> {
+    let interim = || notes::INTERIM_FINDINGS.last(history)?.stall;
+    notes::STALL.last(history).or_else(interim)
+}
+
 /// The stall of a stepped round. If its function never worked in steps, the stall counts only if that function never succeeded.
 /// It never counts if the harness could not send a request.
 pub fn stepped_stall(history: &History) -> Option<StallNote> {
-    let stall = notes::STALL.last(history)?;
+    let stall = recorded_stall(history)?;
     let is_stepped = |it: &Operation| history.setup.is_stepped(history.keys[it.key as usize]);
     let is_doubtful = stall.is_doubtful || stall.is_of_reads && !successes(history, &stall).any(is_stepped);
     let is_refuted = is_doubtful && successes(history, &stall).next().is_some();
@@ -81,7 +86,7 @@ pub fn stepped_stall(history: &History) -> Option<StallNote> {
 /// The stall that [`stepped_stall`] does not count, and the liveness checks without a result.
 pub(crate) fn set_aside(history: &History) -> Vec<SetAside> {
     let mut entries = Vec::new();
-    let stall = notes::STALL.last(history);
+    let stall = recorded_stall(history);
     if let Some(stall) = stall.as_ref().filter(|_| stepped_stall(history).is_none()) {
         let (excuse, reason) = if has_stepped_cause(history, &[Cause::NotSent]) {
             (table::UNSENT_REQUEST, "the harness could not send every request")
@@ -142,7 +147,7 @@ fn successes<'a>(history: &'a History, stall: &StallNote) -> impl Iterator<Item 
     operations.filter(|it| it.outcome == Outcome::Ok && history.function_name(it) == stall.function)
 }
 
-fn has_stepped_cause(history: &History, causes: &[Cause]) -> bool {
+pub(crate) fn has_stepped_cause(history: &History, causes: &[Cause]) -> bool {
     (0..).zip(&history.operations).any(|(number, operation)| {
         history.setup.is_stepped(history.keys[operation.key as usize])
             && history.cause(number).is_some_and(|cause| causes.contains(&cause))

@@ -116,8 +116,11 @@ fn describe(plan: &DeletionPlan, store: &str) -> String {
         0 => format!("Nothing to delete in {}.", visible(store, 200)),
         runs => format!("{}, {}.", counted(runs, "run"), file_size(bytes)),
     };
-    if plan.kept_invalid > 0 {
-        text += &format!(" Kept: {} with a violation.", plan.kept_invalid);
+    if plan.kept_with_finding > 0 {
+        text += &format!(
+            " Kept: {} with a violation, a stall or a crash.",
+            plan.kept_with_finding
+        );
     }
     if plan.kept_in_progress > 0 {
         text += &format!(" Kept: {} in progress.", plan.kept_in_progress);

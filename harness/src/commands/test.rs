@@ -295,6 +295,13 @@ fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) 
     let mut lines = text.lines();
     let sentence = sentence(lines.next().unwrap_or("unknown error"));
     let mut detail: Vec<String> = lines.map(str::to_owned).collect();
+    for group in evidence::finding_groups(&history) {
+        let steps::Example { round, file, .. } = &group.examples[0];
+        let finding = crate::run::stepped::finding_phrase(group.signature.finding(), *round);
+        detail.push(format!(
+            "The search had found {finding}; its steps are in {file}."
+        ));
+    }
     let operations = history.operations.len();
     detail.push(match operations {
         0 => "No operations were recorded.".to_owned(),

@@ -36,6 +36,7 @@ mod stored;
 mod trial;
 mod workers;
 
+pub use findings::finding_phrase;
 pub use setbacks::EXTENSIONS_MAX;
 pub use trial::{Trial, trial};
 pub use workers::Workers;
@@ -48,11 +49,11 @@ use crate::process::redaction;
 use crate::recorder::Recorder;
 use crate::ui::log;
 use crate::ui::progress::Progress;
-use anyhow::{Result, ensure};
+use anyhow::{Result, bail, ensure};
 use budget::Budget;
 use cluster::Cluster;
 use evidence::Fallback;
-use findings::Group;
+use findings::Findings;
 use history::{Note, StopReason};
 use interruption::Interruption;
 use nemesis::Journal;
@@ -97,8 +98,10 @@ pub struct SteppedResult {
 #[derive(Default)]
 struct Played {
     found: Option<Found>,
-    /// All findings of a search. The first group begins with `found`.
-    groups: Vec<Group>,
+    /// All findings of a search. Their headline is `found`.
+    findings: Findings,
+    /// See [`Hunt::save_error`].
+    save_error: Option<String>,
     search: Option<Search>,
     report: Option<SearchReport>,
     /// Whether no round has worked, so that stepping itself may be the cause of a stall.
@@ -144,9 +147,21 @@ impl SteppedRounds<'_> {
                 },
             },
         };
+        if let (Some(error), Some(newest)) = (&played.save_error, played.findings.groups().last()) {
+            let round = self.stepping.round(newest.first().trace().key);
+            bail!(
+                "cannot save {}: {error}",
+                finding_phrase(newest.signature.finding(), round)
+            );
+        }
         // 3. Shrink the finding. It is saved first, in case the run is killed meanwhile.
         let mut story = None;
-        stored::save_groups(&played.groups, self.plan, self.directory, &self.spec.recorder)?;
+        stored::save_groups(
+            &played.findings.ranked(),
+            self.plan,
+            self.directory,
+            &self.spec.recorder,
+        )?;
         if let Some(found) = &played.found {
             stored::save_trace(found.trace(), self.plan, self.directory)?;
             let search = played.search.as_ref();
@@ -224,13 +239,13 @@ impl SteppedRounds<'_> {
             ));
         }
         let end = Some(hunt.end());
-        let groups = hunt.findings.into_ranked();
         Played {
             end,
             elapsed: start.elapsed(),
-            is_doubtful: !hunt.has_served || report.rounds_with_messages == 0,
-            found: groups.first().map(|group| group.first().clone()),
-            groups,
+            is_doubtful: hunt.is_doubtful(),
+            found: hunt.findings.ranked().first().map(|group| group.first().clone()),
+            findings: hunt.findings,
+            save_error: hunt.save_error,
             search: Some(hunt.search),
             report: Some(report),
             obstacle: hunt.obstacle,

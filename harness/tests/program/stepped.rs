@@ -32,5 +32,6 @@ mod stalls;
 mod step_files;
 mod stepped_settings;
 mod stepped_verdicts;
+mod stopped_search;
 mod stories;
 mod styles;

@@ -2,11 +2,14 @@
 //!
 //! A directory is deleted only if it is certainly a run: a real directory in a group of the store, whose name
 //! has the form `20261123T064512Z-8412907` and equals the identifier in its `options.json`. Runs in progress,
-//! invalid runs and all other files in the store are always kept, although the disks of invalid runs may be
-//! deleted.
+//! runs with a violation, a stall or a crash, and all other files in the store are always kept, although the disks of
+//! runs with a finding may be deleted.
 
-use super::{RunDir, RunLock, RunRow, Store, StoreError, directories, id_of, io_error, is_directory, size};
+use super::{
+    RunDir, RunLock, RunRow, STEPS_FILE, Store, StoreError, directories, id_of, io_error, is_directory, size,
+};
 use crate::document::Outcome;
+use evidence::Failure;
 use std::fs;
 use std::path::Path;
 
@@ -24,8 +27,8 @@ pub struct Retention {
 pub struct DeletionPlan {
     /// Runs to delete, newest first, with their sizes in bytes.
     pub delete: Vec<(RunRow, u64)>,
-    /// Number of old runs that are kept because they are invalid.
-    pub kept_invalid: usize,
+    /// Number of old runs that are kept because they have a violation, a stall or a crash.
+    pub kept_with_finding: usize,
     /// Number of old runs that are kept because they are in progress.
     pub kept_in_progress: usize,
 }
@@ -49,7 +52,7 @@ impl Store {
             .filter(|(run, _)| is_run(run) && run.check_version().is_ok())
     }
 
-    /// Plans a deletion of disks, including the disks of invalid runs, without deleting anything. The sizes
+    /// Plans a deletion of disks, including the disks of runs with a finding, without deleting anything. The sizes
     /// in the plan are the disk sizes.
     pub fn plan_disk_deletion(&self, retention: &Retention) -> DeletionPlan {
         let mut plan = DeletionPlan::default();
@@ -80,8 +83,8 @@ impl Store {
         for (run, row) in self.old_runs(retention) {
             if run.is_in_progress() {
                 plan.kept_in_progress += 1;
-            } else if row.verdict == Some(Outcome::Invalid) {
-                plan.kept_invalid += 1;
+            } else if has_finding(&row) {
+                plan.kept_with_finding += 1;
             } else {
                 plan.delete.push((row, size(run.path())));
             }
@@ -89,7 +92,7 @@ impl Store {
         plan
     }
 
-    /// Deletes the planned runs, except runs that are now in progress or invalid. Then points broken links to
+    /// Deletes the planned runs, except runs that are now in progress or have a finding. Then points broken links to
     /// the newest remaining run.
     ///
     /// Returns the number of deleted runs.
@@ -100,7 +103,7 @@ impl Store {
         let mut deleted = Vec::new();
         let mut result = Ok(());
         for (run, _lock) in plan.locked_runs() {
-            if run.results().is_some_and(|it| it.verdict == Outcome::Invalid) {
+            if has_finding(&run.row()) {
                 continue;
             }
             result = fs::remove_dir_all(run.path()).map_err(io_error("delete", run.path()));
@@ -129,6 +132,16 @@ impl Store {
             repair(&group.join("latest"), newest.map(|row| Path::new(&row.id)))?;
         }
         Ok(())
+    }
+}
+
+fn has_finding(row: &RunRow) -> bool {
+    match row.verdict {
+        Some(Outcome::Invalid) => true,
+        Some(Outcome::Unknown) => matches!(row.failure, Some(Failure::Stall | Failure::Crash)),
+        Some(Outcome::Valid) => false,
+        // A search saves the steps of a finding at once, and the run may then end without a verdict.
+        Some(Outcome::Error) | None => row.path.join(STEPS_FILE).exists(),
     }
 }
 

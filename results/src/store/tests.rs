@@ -313,7 +313,7 @@ fn only_old_valid_runs_are_deleted() {
     let plan = store.plan_deletion(&keep(2));
     let ids: Vec<&str> = plan.delete.iter().map(|(row, _)| row.id.as_str()).collect();
     assert_eq!(ids, [id(3), id(0)], "{plan:?}");
-    assert_eq!((plan.kept_invalid, plan.kept_in_progress), (1, 1));
+    assert_eq!((plan.kept_with_finding, plan.kept_in_progress), (1, 1));
     assert!(plan.delete.iter().all(|(_, bytes)| *bytes > 0));
     assert_eq!(remaining(&store).len(), 7, "a plan deletes nothing");
     assert_eq!(store.delete(&plan).unwrap(), 2);

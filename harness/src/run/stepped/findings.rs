@@ -14,6 +14,16 @@ const GROUPS_MAX: usize = 16;
 /// A group can hold two bugs, so it keeps several rounds.
 const EXAMPLES_MAX: usize = 3;
 
+/// `a stall in round 2`
+pub fn finding_phrase(finding: Finding, round: u64) -> String {
+    let noun = match finding {
+        Finding::Violation => "violation",
+        Finding::Crash => "crash",
+        Finding::Stall => "stall",
+    };
+    format!("a {noun} in round {round}")
+}
+
 /// A round that has had a finding.
 pub struct Kept {
     pub found: Found,
@@ -128,15 +138,25 @@ impl Findings {
 
     /// Whether the newest group has taken the headline.
     pub fn is_newest_the_headline(&self) -> bool {
-        self.groups
-            .split_last()
-            .is_some_and(|(newest, earlier)| earlier.iter().all(|it| it.rank() < newest.rank()))
+        self.ranking()
+            .first()
+            .is_some_and(|index| index + 1 == self.groups.len())
     }
 
-    /// The groups from the worst to the least, and otherwise in their order. The first is the headline.
-    pub fn into_ranked(mut self) -> Vec<Group> {
-        self.groups.sort_by_key(|group| Reverse(group.rank()));
-        self.groups
+    /// The groups in the order in which they began.
+    pub fn groups(&self) -> &[Group] {
+        &self.groups
+    }
+
+    /// The indices of the groups from the worst to the least, and otherwise in their order. The first is the headline.
+    pub fn ranking(&self) -> Vec<usize> {
+        let mut indices = Vec::from_iter(0..self.groups.len());
+        indices.sort_by_key(|index| Reverse(self.groups[*index].rank()));
+        indices
+    }
+
+    pub fn ranked(&self) -> Vec<&Group> {
+        Vec::from_iter(self.ranking().into_iter().map(|index| &self.groups[index]))
     }
 }
 
@@ -202,9 +222,10 @@ mod tests {
 
     #[test]
     fn a_group_counts_all_rounds_and_keeps_three_of_as_many_varieties_as_possible() {
-        let groups = collect((1..=9).map(|round| crash(round, "exit status 1", round >= 7))).into_ranked();
+        let findings = collect((1..=9).map(|round| crash(round, "exit status 1", round >= 7)));
+        let groups = findings.ranked();
         assert_eq!((groups.len(), groups[0].count), (1, 9));
-        assert_eq!(rounds(&groups[0]), [1, 2, 7]);
+        assert_eq!(rounds(groups[0]), [1, 2, 7]);
     }
 
     #[test]
@@ -212,7 +233,7 @@ mod tests {
         let statuses = (1..=20).chain([1]);
         let findings = collect(statuses.map(|it| crash(it, &format!("exit status {it}"), false)));
         assert_eq!(findings.ungrouped, 20 - GROUPS_MAX);
-        let groups = findings.into_ranked();
+        let groups = findings.ranked();
         assert_eq!((groups.len(), groups[0].count), (GROUPS_MAX, 2));
     }
 
@@ -228,7 +249,7 @@ mod tests {
         assert!(findings.is_newest_the_headline());
         findings.begin_group(crash(4, "signal 4 (SIGILL)", false), None);
         assert!(!findings.is_newest_the_headline());
-        let order = Vec::from_iter(findings.into_ranked().iter().flat_map(rounds));
+        let order = Vec::from_iter(findings.ranked().into_iter().flat_map(rounds));
         assert_eq!(order, [3, 4, 1, 2]);
     }
 }

@@ -5,14 +5,15 @@ mod parallel;
 use super::budget::{Budget, SearchState};
 use super::doubts::{self, Origin, Settled, Suspicion};
 use super::final_reads;
-use super::findings::{Findings, Kept};
+use super::findings::{Findings, Kept, finding_phrase};
 use super::interruption::Interruption;
 use super::round::{Found, PlayedRound, Purpose, RoundSetup, Rules};
 use super::setbacks::Setbacks;
 use super::stepper::ClusterStepper;
-use super::stored;
+use super::stored::{self, SavedGroups};
 use super::workers::Workers;
 use crate::plan::stepping;
+use crate::process::error_text;
 use crate::ui::log;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -46,6 +47,9 @@ pub struct Hunt<'a, 'b> {
     workers: &'b mut Workers,
     /// Gets the steps and the files of a finding.
     directory: Option<&'b RunDir>,
+    /// Why the findings so far are not on disk.
+    pub save_error: Option<String>,
+    saved: SavedGroups,
     /// See [`PlayedRound::has_suspected_stall`].
     has_suspected_stall: bool,
     setbacks: Setbacks,
@@ -86,6 +90,8 @@ impl<'a, 'b> Hunt<'a, 'b> {
             has_served: false,
             clusters: 1,
             unconfirmed: 0,
+            save_error: None,
+            saved: SavedGroups::default(),
             has_suspected_stall: false,
             setbacks: Setbacks::new(rules, true),
             state: SearchState::default(),
@@ -105,6 +111,11 @@ impl<'a, 'b> Hunt<'a, 'b> {
     /// The time on the run's clock by which the work on the findings has to end.
     pub fn end(&self) -> Duration {
         self.start + self.budget.longest(self.state)
+    }
+
+    /// Whether no round has worked, so that stepping itself may be the cause of a stall.
+    pub fn is_doubtful(&self) -> bool {
+        !self.has_served || self.search.report().rounds_with_messages == 0
     }
 
     /// Whether a finding begins a group.
@@ -128,6 +139,9 @@ impl<'a, 'b> Hunt<'a, 'b> {
             if !(may_share && self.play_in_parallel(is_done)) {
                 self.play_alone();
             }
+        }
+        if self.save_error.is_some() {
+            self.save_findings();
         }
         if self.has_suspected_stall && self.finding().is_none() {
             let gap = Coverage::untested(
@@ -241,7 +255,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             None if is_doubtful || self.findings.is_new(&found) => {}
             None => self.count_similar([found], false),
             Some(Settled::Confirmed(_, again)) => {
-                self.has_served |= again.has_served;
+                self.note_service(again.has_served);
                 self.record(*again);
                 // The symptoms of the two rounds can differ.
                 if suspected == Some(Finding::Stall) {
@@ -269,7 +283,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
         if let Some(directory) = self.directory {
             stored::save_step_files(&round.step_files, directory);
         }
-        self.has_served |= round.has_served;
+        self.note_service(round.has_served);
         self.has_suspected_stall |= round.has_suspected_stall;
         self.setbacks.after(round)?;
         if self.setbacks.rules.avoids_resets {
@@ -289,8 +303,8 @@ impl<'a, 'b> Hunt<'a, 'b> {
             return self.findings.add_similar(Kept { found, is_confirmed });
         }
         self.state.found_at.get_or_insert(self.stepper.now() - self.start);
-        self.announce(found.trace());
         self.begin_group(found.clone(), true);
+        self.announce(found.trace());
         if let (true, Some(directory)) = (self.findings.is_newest_the_headline(), self.directory) {
             stored::save_files(self.stepper.cluster, directory, stored::FOUND);
             // These reads continue the round, so they cannot wait for the end of the search.
@@ -298,6 +312,24 @@ impl<'a, 'b> Hunt<'a, 'b> {
             let times = self.budget.shrink_times(now, end, 0, found.duration);
             final_reads::perform(self.stepper, &found, times);
         }
+    }
+
+    /// The first success ends the doubt about a stall that has been saved.
+    fn note_service(&mut self, has_served: bool) {
+        let is_first = has_served && !self.has_served;
+        self.has_served |= has_served;
+        if is_first && self.finding() == Some(Finding::Stall) {
+            self.save_findings();
+        }
+    }
+
+    /// A failure does not end the search, which tries again at its end.
+    fn save_findings(&mut self) {
+        let Some(directory) = self.directory else { return };
+        let saved = self
+            .saved
+            .update(&self.findings, self.is_doubtful(), self.stepper, directory);
+        self.save_error = saved.err().map(|error| error_text(&error));
     }
 
     /// Counts findings that begin no group. No round repeats them, and a stall among them is only suspected.
@@ -310,18 +342,19 @@ impl<'a, 'b> Hunt<'a, 'b> {
 
     /// Prints a line at once, because the result may be minutes away.
     fn announce(&self, trace: &Trace) {
+        let round = self.stepper.stepping.round(trace.key);
         let finding = match trace.finding() {
-            Some(Finding::Violation) => "a violation",
-            Some(Finding::Crash) => "a crash",
-            Some(Finding::Stall) if self.has_served => "a stall",
-            Some(Finding::Stall) => "a possible stall",
+            Some(Finding::Stall) if !self.has_served => format!("a possible stall in round {round}"),
+            Some(finding) => finding_phrase(finding, round),
             None => return,
         };
-        let round = self.stepper.stepping.round(trace.key);
-        log::println(&format!("found {finding} in round {round}"));
+        log::println(&match &self.save_error {
+            None => format!("found {finding}"),
+            Some(error) => format!("found {finding}, but could not save it: {error}"),
+        });
     }
 
-    /// Adds a new finding, and decides whether the search looks for further stalls.
+    /// Adds and saves a new finding, and decides whether the search looks for further stalls.
     fn begin_group(&mut self, found: Found, is_confirmed: bool) {
         let symptom = self.search.new_symptom(found.trace());
         let is_stall = found.trace().finding() == Some(Finding::Stall);
@@ -329,6 +362,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
             self.search.add_known_stall(found.trace());
         }
         self.findings.begin_group(Kept { found, is_confirmed }, symptom);
+        self.save_findings();
         // Nodes that never serve have nothing but stalls.
         if is_stall && !self.has_served
             || self.stepper.plan.config.fail_fast

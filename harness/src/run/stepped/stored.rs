@@ -1,20 +1,21 @@
 //! What stepped rounds leave in the run's directory.
 
-use super::findings::Group;
+use super::findings::{Findings, Group, Kept};
 use super::stepper::ClusterStepper;
 use crate::plan::Plan;
 use crate::plan::stepping::Task;
 use crate::process::redaction;
 use crate::recorder::{Line, Recorder};
 use crate::ui::log;
-use anyhow::Result;
+use anyhow::{Context, Result, bail};
 use cluster::Cluster;
+use evidence::InterimFindings;
 use results::RunDir;
 use results::store::{FINDING_DIR, STEPS_FILE, TRACE_FILE};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Instant;
-use steps::{Example, FindingGroup, OtherFinding, Signature, StepFile, Trace};
+use steps::{Example, FindingGroup, OtherFinding, Signature, StallNote, StepFile, Trace};
 
 /// The directories for the files of the round in the history, and of the round in the story.
 pub const FOUND: &str = "found";
@@ -32,8 +33,6 @@ pub fn save_trace(trace: &Trace, plan: &Plan, directory: &RunDir) -> Result<()> 
                 .map_or(caveat.to_owned(), |text| format!("{caveat} {text}")),
         );
     }
-    directory.write_json(TRACE_FILE, &shown)?;
-    directory.write(STEP_LOG_FILE, step_log(&shown).as_bytes())?;
     let mut step_file = StepFile::from_trace(trace);
     step_file.workload.clone_from(&plan.config.workload);
     if let Some(Task::Replay(played)) = plan.stepping.as_ref().map(|it| &it.task) {
@@ -44,7 +43,10 @@ pub fn save_trace(trace: &Trace, plan: &Plan, directory: &RunDir) -> Result<()> 
             step_file.clone_from(played);
         }
     }
-    Ok(directory.write(STEPS_FILE, step_file.to_json().as_bytes())?)
+    // If the store fills up, the steps matter most: a replay records the rest again.
+    directory.write(STEPS_FILE, step_file.to_json().as_bytes())?;
+    directory.write_json(TRACE_FILE, &shown)?;
+    Ok(directory.write(STEP_LOG_FILE, step_log(&shown).as_bytes())?)
 }
 
 /// Lines such as `step 7 n2 31.418042 text`. The last two parts are as in the node's log file.
@@ -64,51 +66,127 @@ fn step_log(trace: &Trace) -> String {
     lines.concat()
 }
 
-/// Saves the steps of each example and the trace of each group, which are not shrunk, and adds the groups to the history. The first
-/// example of the first group is the headline, whose files [`save_trace`] writes.
-pub fn save_groups(groups: &[Group], plan: &Plan, directory: &RunDir, recorder: &Recorder) -> Result<()> {
-    let stepping = plan.stepping.as_ref().expect("the run has stepped rounds");
+/// The files of the groups of a search that goes on. They outlast any end of the run.
+#[derive(Default)]
+pub struct SavedGroups {
+    /// For each number in the names of the files, the index of its group in [`Findings::groups`].
+    order: Vec<usize>,
+}
+
+impl SavedGroups {
+    /// Saves the steps and the trace of each new group, and lists all groups in the history. After an error, the files
+    /// still match the previous list. See [`StallNote::is_doubtful`].
+    pub fn update(
+        &mut self,
+        findings: &Findings,
+        is_doubtful: bool,
+        stepper: &ClusterStepper<'_>,
+        directory: &RunDir,
+    ) -> Result<()> {
+        let (plan, recorder) = (stepper.plan, stepper.recorder());
+        for (index, group) in findings.groups().iter().enumerate().skip(self.order.len()) {
+            let trace = group.first().trace();
+            save_steps(trace, &steps_file(index), plan, directory)?;
+            directory.write_json(&trace_file(index), &trace.sampled())?;
+            self.order.push(index);
+        }
+        let previous = self.order.clone();
+        self.arrange(&findings.ranking(), directory)?;
+        let groups = findings.ranked();
+        let notes = groups.iter().enumerate();
+        let note = InterimFindings {
+            groups: Vec::from_iter(notes.map(|(position, group)| group_note(group, position, plan))),
+            stall: StallNote::of(groups[0].first().trace(), is_doubtful),
+        };
+        recorder.note_extension(InterimFindings::NOTE, &note);
+        if *recorder.failed().borrow() {
+            self.arrange(&previous, directory)?;
+            bail!("cannot write the history");
+        }
+        Ok(())
+    }
+
+    /// Only renames files, which works even in a full store.
+    fn arrange(&mut self, order: &[usize], directory: &RunDir) -> Result<()> {
+        for (position, index) in order.iter().enumerate() {
+            let current = self.order.iter().position(|it| it == index);
+            let Some(current) = current.filter(|it| *it != position) else {
+                continue;
+            };
+            for name in [steps_file, trace_file] {
+                let [one, other] = [position, current].map(|number| directory.file(&name(number)));
+                let spare = one.with_extension("moved");
+                for (from, to) in [(&one, &spare), (&other, &one), (&spare, &other)] {
+                    std::fs::rename(from, to).with_context(|| format!("cannot rename {}", from.display()))?;
+                }
+            }
+            self.order.swap(position, current);
+        }
+        Ok(())
+    }
+}
+
+/// Ends the list of [`SavedGroups`]: saves the steps of the later examples, which are not shrunk, and adds the groups to the history.
+pub fn save_groups(groups: &[&Group], plan: &Plan, directory: &RunDir, recorder: &Recorder) -> Result<()> {
     // The first examples get the first numbers, so that a step file has the number of its trace.
     let mut later_numbers = groups.len()..;
     for (position, group) in groups.iter().enumerate() {
-        let mut examples = Vec::new();
-        let numbers = std::iter::once(position).chain(&mut later_numbers);
-        for (kept, number) in group.examples.iter().zip(numbers) {
-            let trace = kept.found.trace();
-            let mut file = STEPS_FILE.to_owned();
-            if number > 0 {
-                file = format!("other-steps-{number}.json");
-                let mut step_file = StepFile::from_trace(trace);
-                step_file.workload.clone_from(&plan.config.workload);
-                directory.write(&file, step_file.to_json().as_bytes())?;
-            }
-            examples.push(Example {
-                round: stepping.round(trace.key),
-                file,
-                is_unconfirmed: !kept.is_confirmed,
-            });
+        let mut note = group_note(group, position, plan);
+        for (kept, number) in group.examples[1..].iter().zip(&mut later_numbers) {
+            save_steps(kept.found.trace(), &steps_file(number), plan, directory)?;
+            note.examples.push(example(kept, number, plan));
         }
-        let mut note = FindingGroup {
-            signature: group.signature.clone(),
-            count: group.count,
-            examples,
-            trace_file: TRACE_FILE.to_owned(),
-            nodes: group.first().trace().failed_nodes(),
-            symptom: group.symptom.clone(),
-        };
-        if let Signature::Crash { text, .. } = &mut note.signature {
-            *text = redaction::apply(text).into();
-        }
-        if position > 0 {
-            note.trace_file = format!("other-trace-{position}.json");
-            directory.write_json(&note.trace_file, &group.first().trace().sampled())?;
-            if let Some(other) = note.to_other_finding() {
-                recorder.note_extension(OtherFinding::NOTE, &other);
-            }
+        if let Some(other) = note.to_other_finding().filter(|_| position > 0) {
+            recorder.note_extension(OtherFinding::NOTE, &other);
         }
         recorder.note_extension(FindingGroup::NOTE, &note);
     }
     Ok(())
+}
+
+fn steps_file(number: usize) -> String {
+    match number {
+        0 => STEPS_FILE.to_owned(),
+        _ => format!("other-steps-{number}.json"),
+    }
+}
+
+fn trace_file(position: usize) -> String {
+    match position {
+        0 => TRACE_FILE.to_owned(),
+        _ => format!("other-trace-{position}.json"),
+    }
+}
+
+fn save_steps(trace: &Trace, file: &str, plan: &Plan, directory: &RunDir) -> Result<()> {
+    let mut step_file = StepFile::from_trace(trace);
+    step_file.workload.clone_from(&plan.config.workload);
+    Ok(directory.write(file, step_file.to_json().as_bytes())?)
+}
+
+fn example(kept: &Kept, number: usize, plan: &Plan) -> Example {
+    let stepping = plan.stepping.as_ref().expect("the run has stepped rounds");
+    Example {
+        round: stepping.round(kept.found.trace().key),
+        file: steps_file(number),
+        is_unconfirmed: !kept.is_confirmed,
+    }
+}
+
+/// The note of a group, with only its first example.
+fn group_note(group: &Group, position: usize, plan: &Plan) -> FindingGroup {
+    let mut signature = group.signature.clone();
+    if let Signature::Crash { text, .. } = &mut signature {
+        *text = redaction::apply(text).into();
+    }
+    FindingGroup {
+        signature,
+        count: group.count,
+        examples: vec![example(&group.examples[0], position, plan)],
+        trace_file: trace_file(position),
+        nodes: group.first().trace().failed_nodes(),
+        symptom: group.symptom.clone(),
+    }
 }
 
 /// Saves the steps to each exception that no earlier round has printed. They are not shrunk.
@@ -134,9 +212,7 @@ pub fn save_unconfirmed(
     let suffix = suffixes
         .find(|it| !directory.file(&steps_file(it)).exists())
         .expect("the numbers do not end");
-    let mut step_file = StepFile::from_trace(trace);
-    step_file.workload.clone_from(&stepper.plan.config.workload);
-    directory.write(&steps_file(&suffix), step_file.to_json().as_bytes())?;
+    save_steps(trace, &steps_file(&suffix), stepper.plan, directory)?;
     let history = directory.file(&format!("unconfirmed-history{suffix}.jsonl"));
     // The first phase has to precede the lines.
     let recorder = Recorder::of_side_run(stepper.plan, &history, Instant::now())?;

@@ -145,3 +145,16 @@ fn a_stall_without_its_name_or_a_field_is_an_error() {
         );
     }
 }
+
+#[test]
+fn gc_keeps_stalls_crashes_and_the_steps_of_a_run_without_a_verdict() {
+    let place = Place::new();
+    let runs = ["valid", "stall", "crash", "invalid", "lost-write"].map(|name| stored(&place, name));
+    fs::remove_file(runs[4].join("results.json")).unwrap();
+    let text = place.expect(0, "gc --keep 0 --yes");
+    assert!(
+        text.contains("Kept: 4 with a violation, a stall or a crash"),
+        "{text}"
+    );
+    assert_eq!(runs.map(|run| run.exists()), [false, true, true, true, true]);
+}
