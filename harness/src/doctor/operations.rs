@@ -69,7 +69,7 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
         report.note(&format!("skipped the rest of {}", session.workload.name));
         return Ok(Rating::Failed);
     }
-    session.diagnosis = experiments::diagnose(testbed, session, &attempts).await?;
+    session.diagnosis = experiments::diagnose(testbed, session, report, &attempts).await?;
     let mut results = Vec::new();
     for attempt in &attempts {
         results.push(check_outcome(testbed, session, report, attempt, false).await);

@@ -73,6 +73,8 @@ pub struct Session {
     lag_max: Duration,
     /// The cause of the failures that an experiment has confirmed, as a hint.
     pub diagnosis: Option<String>,
+    /// Whether any request has got a response, which proves the transport.
+    pub has_response: bool,
     /// By node, how its last failed probe has ended.
     pub probe_failures: BTreeMap<usize, ProbeFailure>,
     /// Whether the current check reads data from before the restart of its node.
@@ -289,6 +291,7 @@ impl Session {
             stale_reads: Vec::new(),
             lag_max: target.recovery_time,
             diagnosis: None,
+            has_response: false,
             probe_failures: BTreeMap::new(),
             reads_after_restart: false,
             acknowledgements: BTreeMap::new(),
@@ -406,6 +409,7 @@ impl Session {
             exchange,
             lag: None,
         };
+        self.has_response |= !attempt.exchange.received.is_empty();
         self.missing_rules.add(&attempt, key, &self.workload);
         if !attempt.is_read() && attempt.completion.kind == EventType::Ok && attempt.exchange.rule.is_some() {
             self.acknowledgements.insert(key, attempt.exchange.clone());

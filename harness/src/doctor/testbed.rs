@@ -30,7 +30,7 @@ const PRIMARY_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct Testbed {
     pub cluster: Arc<Cluster>,
-    exits: UnboundedReceiver<UnexpectedExit>,
+    pub exits: UnboundedReceiver<UnexpectedExit>,
     /// The decisions of a single decree, after which a node may exit with status 0.
     pub decrees: Option<Arc<DecreeResults>>,
     /// Directory of the nodes and clients.

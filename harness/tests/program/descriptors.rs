@@ -3,6 +3,7 @@
 mod ambiguous_responses;
 mod chosen;
 mod clients;
+mod experiments;
 mod grpc;
 mod hooks;
 mod interfaces;

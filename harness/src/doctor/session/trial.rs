@@ -13,13 +13,13 @@ use tokio::sync::mpsc;
 
 impl Session {
     /// Performs the first `steps` steps of the script with these operations, on a new object if there is one.
-    /// Returns the last attempt.
+    /// Returns the attempts.
     pub async fn trial(
         &mut self,
         testbed: &Testbed,
         operations: Operations,
         steps: usize,
-    ) -> Result<Attempt> {
+    ) -> Result<Vec<Attempt>> {
         let (home, key) = (self.home, self.fresh_key(self.home).await?);
         let history = self
             .history
@@ -63,10 +63,10 @@ impl Session {
             probe_failures: Default::default(),
             ..*self
         };
-        let mut last = None;
+        let mut attempts = Vec::new();
         for step in self.script.steps.iter().take(steps) {
-            last = Some(trial.run(0, step, key).await?);
+            attempts.push(trial.run(0, step, key).await?);
         }
-        last.context("a trial needs a step")
+        Ok(attempts)
     }
 }
