@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The workspace crates that each crate may depend on, including in tests and benches.
-const ALLOWED: [(&str, &[&str]); 22] = [
+const ALLOWED: [(&str, &[&str]); 23] = [
     ("workspace-hack", &[]),
     ("harness-client", &[]),
     ("test-support", &[]),
@@ -24,7 +24,8 @@ const ALLOWED: [(&str, &[&str]); 22] = [
     ),
     ("evidence", &["history", "checker", "steps"]),
     ("protocols", &["history"]),
-    ("descriptor", &["history", "protocols"]),
+    ("secrets", &[]),
+    ("descriptor", &["history", "protocols", "secrets"]),
     ("disk", &["history"]),
     (
         "cluster",
@@ -43,6 +44,7 @@ const ALLOWED: [(&str, &[&str]); 22] = [
             "checker",
             "evidence",
             "payload",
+            "secrets",
             "steps",
             "test-support",
         ],
@@ -77,6 +79,7 @@ const ALLOWED: [(&str, &[&str]); 22] = [
             "test-images",
             "test-support",
             "results",
+            "secrets",
             "steps",
         ],
     ),

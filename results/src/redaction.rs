@@ -1,16 +1,17 @@
-//! Redacts secrets from all output meant for people: matches of `--redact`, and always the passwords in URLs.
+//! Redacts secrets from all output meant for people: matches of `--redact`, and always the literal secrets that the
+//! crate `secrets` recognises.
 //!
 //! The verdict is derived from the original values. Documents and the report are then built from redacted
 //! copies of the options, the history and its analysis. The files needed to check or replay a run are never
 //! redacted: `options.json`, the copy of the descriptor, `history.jsonl`, `counterexample.jsonl` and the node
 //! logs.
 
-mod passwords;
 mod trace;
 
 use checker::{Analysis, Span};
 use history::{History, Note, Values};
 use regex::Regex;
+use secrets::{Literals, WORD_END};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json};
@@ -19,27 +20,31 @@ use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 /// Replacement for redacted text.
-pub const REDACTED: &str = "███";
+pub const REDACTED: &str = secrets::MASK;
 const FLAG: &str = "--redact";
 
-/// The text to redact: passwords in URLs, and the matches of a list of regular expressions (empty by
-/// default).
+/// The text to redact: literal secrets, and the matches of regular expressions. By default, only the passwords in URLs
+/// and authorization headers.
 #[derive(Clone, Debug, Default)]
-pub struct Redaction(Vec<Regex>);
+pub struct Redaction {
+    expressions: Vec<Regex>,
+    literals: Literals,
+}
 
 impl PartialEq for Redaction {
     fn eq(&self, other: &Redaction) -> bool {
-        self.0
-            .iter()
-            .map(Regex::as_str)
-            .eq(other.0.iter().map(Regex::as_str))
+        let [own, others] = [self, other].map(|it| it.expressions.iter().map(Regex::as_str));
+        own.eq(others) && self.literals == other.literals
     }
 }
 
 impl Redaction {
     /// Parses a regular expression.
     pub fn parse(expression: &str) -> Result<Redaction, regex::Error> {
-        Ok(Redaction(vec![Regex::new(expression)?]))
+        Ok(Redaction {
+            expressions: vec![Regex::new(expression)?],
+            literals: Literals::default(),
+        })
     }
 
     /// The redaction for the value of `--redact`, if any. An invalid expression redacts everything.
@@ -51,6 +56,7 @@ impl Redaction {
     /// The redaction that a stored command line requests.
     pub fn of_arguments(argv: &[String]) -> Redaction {
         Redaction::requested(expression_index(argv).map(|index| argv[index].as_str()))
+            .with_secrets_of("", argv)
     }
 
     /// Redacts all text. This is the safe choice if the requested expression is invalid.
@@ -60,14 +66,22 @@ impl Redaction {
 
     /// Also redacts the matches of another redaction.
     pub fn extend(&mut self, other: Redaction) {
-        self.0.extend(other.0);
+        self.expressions.extend(other.expressions);
+        self.literals.extend(other.literals);
     }
 
-    /// Also redacts the passwords of the URLs in `text`, wherever else they occur.
+    /// Also redacts the literal secrets of a descriptor and of the arguments or settings that come with it.
     #[must_use]
-    pub fn with_passwords_in(mut self, text: &str) -> Redaction {
-        self.0.extend(passwords::literals(text));
+    pub fn with_secrets_of(mut self, descriptor: &str, words: &[String]) -> Redaction {
+        let configuration = format!("{descriptor}\n{WORD_END}{}", words.join(WORD_END));
+        self.literals.extend(Literals::of(&configuration));
         self
+    }
+
+    /// Redacts a descriptor, a file of settings or a request. There, a name marks even a short value as a secret.
+    pub fn configuration(&self, text: &str) -> String {
+        let ranges = self.with_matches(text, self.literals.in_configuration(text));
+        mask_ranges(text, 0..text.len(), &ranges)
     }
 
     /// Redacts a text.
@@ -78,11 +92,22 @@ impl Redaction {
         }
     }
 
-    /// Redacts the words of a command. A match may span several words, as `--password \S+` does.
+    /// Redacts the command of a node or a client, where a setting may have become an argument without a name.
     pub fn words(&self, words: &[String]) -> Vec<String> {
-        let line = words.join(" ");
-        let ranges = self.ranges(&line);
-        let mut start = 0;
+        let mut redacted = self.command(words);
+        let bare = redacted.iter_mut().filter(|word| self.literals.is_argument(word));
+        bare.for_each(|word| REDACTED.clone_into(word));
+        redacted
+    }
+
+    /// A match may span several words, as `--password \S+` does.
+    fn command(&self, words: &[String]) -> Vec<String> {
+        let line = format!(" {}", words.join(" "));
+        let secrets = self
+            .literals
+            .in_configuration(&format!("{WORD_END}{}", words.join(WORD_END)));
+        let ranges = self.with_matches(&line, secrets);
+        let mut start = 1;
         let redact = |word: &String| {
             let redacted = mask_ranges(&line, start..start + word.len(), &ranges);
             start += word.len() + 1;
@@ -94,7 +119,7 @@ impl Redaction {
 
     /// Redacts the arguments of `harness`, including the value of `--redact`, which may contain the secret.
     pub fn arguments(&self, argv: &[String]) -> Vec<String> {
-        let mut redacted = self.words(argv);
+        let mut redacted = self.command(argv);
         if let Some(index) = expression_index(argv) {
             FLAG.clone_into(&mut redacted[index - 1]);
             REDACTED.clone_into(&mut redacted[index]);
@@ -104,11 +129,17 @@ impl Redaction {
 
     /// The parts of a text to redact, in order and without overlaps.
     fn ranges(&self, text: &str) -> Vec<Range<usize>> {
-        let matches = self.0.iter().flat_map(|regex| regex.find_iter(text));
-        let matches = matches
-            .map(|found| found.range())
-            .filter(|range| !range.is_empty());
-        let mut ranges: Vec<Range<usize>> = matches.chain(passwords::ranges(text)).collect();
+        self.with_matches(text, self.literals.in_text(text))
+    }
+
+    /// Adds the matches of the expressions to the positions of secrets, and merges them.
+    fn with_matches(&self, text: &str, mut ranges: Vec<Range<usize>>) -> Vec<Range<usize>> {
+        let matches = self.expressions.iter().flat_map(|regex| regex.find_iter(text));
+        ranges.extend(
+            matches
+                .map(|found| found.range())
+                .filter(|range| !range.is_empty()),
+        );
         ranges.sort_by_key(|range| range.start);
         ranges.dedup_by(|next, previous| {
             let overlaps = next.start < previous.end;
@@ -219,7 +250,7 @@ impl Redaction {
     /// Returns a redacted copy of a history, or the history itself if there is nothing to redact. Distinct
     /// values stay distinct.
     pub(crate) fn history<'h>(&self, history: &'h History) -> Cow<'h, History> {
-        if self.0.is_empty() && !has_password(history) {
+        if self.expressions.is_empty() && !has_secret(history, &self.literals) {
             return Cow::Borrowed(history);
         }
         let mut redacted = history.clone();
@@ -334,9 +365,9 @@ fn free_text(note: &mut Note) -> Option<&mut String> {
     }
 }
 
-/// Whether a history has a URL with a password. Most histories do not, and so need no redacted copy.
-fn has_password(history: &History) -> bool {
-    let is_in = |text: &str| passwords::ranges(text).next().is_some();
+/// Whether a history has a literal secret. Most histories do not, and so need no redacted copy.
+fn has_secret(history: &History, literals: &Literals) -> bool {
+    let is_in = |text: &str| !literals.in_text(text).is_empty();
     let is_in_note = |(_, note): &(u64, Note)| free_text(&mut note.clone()).is_some_and(|text| is_in(text));
     history.values.texts().any(is_in)
         || history.errors.values().any(|error| is_in(error))
@@ -389,6 +420,52 @@ mod tests {
     use crate::document::Results;
 
     #[test]
+    fn the_password_of_a_url_is_hidden_by_default() {
+        for (text, hidden) in [
+            (
+                "postgres://app:pw@{ip}:5432/db",
+                "postgres://app:███@{ip}:5432/db",
+            ),
+            ("mysql://app:a/b?c#d@db/test", "mysql://app:███@db/test"),
+            ("redis://:p@ss@db", "redis://:███@db"),
+            ("nats://a:x@n1,nats://a:y@n2", "nats://a:███@n1,nats://a:███@n2"),
+            (
+                "'postgres://db/x?user=a&password=pw'",
+                "'postgres://db/x?user=a&password=███'",
+            ),
+            (
+                r#"{"url":"http://a:pw@db","mail":"a@b"}"#,
+                r#"{"url":"http://a:███@db","mail":"a@b"}"#,
+            ),
+        ] {
+            assert_eq!(Redaction::default().apply(text), hidden);
+        }
+    }
+
+    #[test]
+    fn a_url_without_a_password_is_unchanged() {
+        for text in [
+            "postgres://app@10.0.0.1:5432/db",
+            "postgres://app:{settings.password}@{ip}/db",
+            "http://db:8080/users/a@b",
+            "http://db:8080 a@b",
+            "docker://registry:5000/db@sha256:00",
+        ] {
+            assert_eq!(Redaction::default().apply(text), text);
+        }
+    }
+
+    #[test]
+    fn a_known_password_is_also_hidden_outside_its_url() {
+        let urls = "postgres://app:s3cret%2Fword@db postgres://postgres:postgres@db http://a:id@db";
+        let redaction = Redaction::default().with_secrets_of(urls, &[]);
+        assert_eq!(
+            redaction.apply("PASSWORD=s3cret/word postgres --id s3cret%2Fword"),
+            "PASSWORD=███ postgres --id ███"
+        );
+    }
+
+    #[test]
     fn only_matching_text_is_redacted() {
         let redaction = Redaction::parse(r"token=\w+|\d+\.\d+\.\d+\.\d+").unwrap();
         assert_eq!(
@@ -415,17 +492,17 @@ mod tests {
     fn a_command_line_is_redacted_within_and_across_words() {
         let redacted = |expression: &str| {
             let argv = [
-                "test", "--redact", expression, "--set", "pin=ä7", "--", "--pass", "s3cret", "-v",
+                "test", "--redact", expression, "--set", "pin=ä7", "--", "--word", "s3cret", "-v",
             ];
             let argv = argv.map(str::to_owned);
             Redaction::of_arguments(&argv).arguments(&argv)[1..].join(" ")
         };
         assert_eq!(
             redacted("s3(c)ret|ä7"),
-            "--redact ███ --set pin=███ -- --pass ███ -v"
+            "--redact ███ --set pin=███ -- --word ███ -v"
         );
-        assert_eq!(redacted(r"pass \w+"), "--redact ███ --set pin=ä7 -- --███ ███ -v");
-        assert_eq!(redacted("^pin=.*$"), "--redact ███ --set ███ -- --pass s3cret -v");
+        assert_eq!(redacted(r"word \w+"), "--redact ███ --set pin=ä7 -- --███ ███ -v");
+        assert_eq!(redacted("^pin=.*$"), "--redact ███ --set ███ -- --word s3cret -v");
     }
 
     #[test]

@@ -94,6 +94,8 @@ impl StoreError {
     }
 }
 
+/// The copy of the descriptor in a run's directory. The files that it names are next to it, so its `{dir}` works.
+pub const DESCRIPTOR_FILE: &str = "system/descriptor.toml";
 /// Maximum document size to read. The harness writes far smaller documents.
 const DOCUMENT_MIB_MAX: u64 = 256;
 
@@ -258,7 +260,12 @@ impl RunDir {
 
     /// Reads `options.json`. `None` if it is missing, or this version cannot read it.
     pub fn info(&self) -> Option<RunInfo> {
-        serde_json::from_slice(&self.document("options.json", OPTIONS_SCHEMA)?).ok()
+        let info = serde_json::from_slice(&self.document("options.json", OPTIONS_SCHEMA)?).ok()?;
+        let descriptor = files::read(&self.file(DESCRIPTOR_FILE), DOCUMENT_MIB_MAX).unwrap_or_default();
+        Some(RunInfo {
+            descriptor_text: String::from_utf8_lossy(&descriptor).into_owned(),
+            ..info
+        })
     }
 
     /// Reads `results.json`. `None` if it is missing, or this version cannot read it.

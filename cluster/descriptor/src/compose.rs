@@ -3,13 +3,13 @@
 //! give the line number.
 //!
 //! Read next: `file` and `interpolate` parse the file, `service` reads the keys of a service, `choice`
-//! selects the services that become nodes, `roles` groups the nodes, and `output` writes the descriptor.
+//! selects the services that become nodes, `roles` groups the nodes, `references` keeps
+//! outside values outside, and `output` writes the descriptor.
 
 mod addresses;
 mod choice;
 mod client_port;
 mod clients;
-mod env_file;
 mod environment;
 mod file;
 mod health;
@@ -23,6 +23,7 @@ mod output;
 mod ports;
 mod program;
 mod quote;
+mod references;
 mod remarks;
 mod replication;
 mod roles;
@@ -36,13 +37,14 @@ mod unsupported;
 pub use clients::Guess;
 pub use remarks::Remarks;
 
+use crate::env_file::Variables;
 use crate::text_file::read_text;
 use crate::{NODES_MAX, System};
 use anyhow::{Result, bail};
-use env_file::Variables;
 use file::at;
 use history::text::visible;
 use image::Archives;
+use references::MARK;
 use roles::Role;
 use service::{Reader, Service};
 use setup::Setup;
@@ -97,7 +99,7 @@ impl Conversion {
         directory: &Path,
         remarks: &mut Remarks,
     ) -> Result<Conversion> {
-        let [nodes, mut jobs] = choice::choose(&read_services(path, remarks)?, services, remarks)?;
+        let [nodes, mut jobs] = choice::choose(&read_services(path, directory, remarks)?, services, remarks)?;
         let originals = hosts::name_nodes(&nodes)?;
         let aliases = hosts::aliases(&originals, &jobs)?;
         addresses::check_fixed(&originals)?;
@@ -109,6 +111,10 @@ impl Conversion {
         for service in roles.iter_mut().flat_map(|role| &mut role.nodes).chain(&mut jobs) {
             addresses::replace(service, &originals)?;
         }
+        replication::check(&roles, remarks);
+        let mut all_nodes = roles.iter_mut().flat_map(|role| &mut role.nodes);
+        all_nodes.try_for_each(references::restore_node)?;
+        jobs.iter_mut().try_for_each(references::restore_settings)?;
         let setup = setup::convert(&jobs, &mut roles)?;
         sharing::check_volumes(originals.iter().chain(&jobs), remarks)?;
         let uses_peer = |node: &Service| originals.iter().any(|other| choice::needs(node, other));
@@ -116,7 +122,6 @@ impl Conversion {
             let remark = "no service names another one; if a command forms the cluster, add it as `setup`";
             remarks.add(nodes[0].line, remark);
         }
-        replication::check(&roles, remarks);
         let mut archives = Archives::default();
         for (role, node) in roles
             .iter()
@@ -213,11 +218,23 @@ fn image_name(role: &Role) -> &str {
     }
 }
 
-fn read_services(path: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
+fn read_services(path: &Path, descriptor_directory: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
     let directory = path.parent().unwrap_or(Path::new(""));
     let mut file = file::parse(&read_text(path, BYTES_MAX)?)?;
-    let variables = Variables::from_directory(directory)?;
-    variables.fill(&mut file, remarks)?;
+    let env_file = directory.join(".env");
+    let variables = Variables::from_file(&env_file)?;
+    let mut marked = file.clone();
+    interpolate::fill(&mut file, &|name| variables.get(name), remarks, &mut 0)?;
+    let mark = |name: &str| {
+        // An empty value may select a default, and `PWD` stands for the directory of the Compose file.
+        let value = variables.get(name)?;
+        Some(if value.is_empty() || name == "PWD" {
+            value
+        } else {
+            format!("{MARK}{name}{MARK}")
+        })
+    };
+    interpolate::fill(&mut marked, &mark, &mut Remarks::default(), &mut 0)?;
     for (key, value) in file.entries() {
         unsupported::check_top_level(key, value, remarks)?;
     }
@@ -236,13 +253,20 @@ fn read_services(path: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
     }
     let reader = Reader {
         file: &file,
+        marked: &marked,
         directory,
+        descriptor_directory,
+        env_file: env_file
+            .is_file()
+            .then(|| references::path_from(descriptor_directory, &env_file))
+            .transpose()?,
         variables: &variables,
     };
     let mut services: Vec<Service> = services
         .entries()
         .iter()
-        .map(|(name, yaml)| reader.read(name, yaml))
+        .zip(marked.get("services").unwrap_or(&marked).entries())
+        .map(|((name, yaml), (_, marked))| reader.read(name, yaml, marked))
         .collect();
     // A service may use an image that another service builds.
     let built: Vec<_> = services

@@ -8,11 +8,12 @@
 //! values of one operation or one start are bound to its templates; see `Template::with_captured`.
 
 use crate::error::invalid;
+use crate::outside::Outside;
 use crate::text_file::read_text;
 use crate::{Invalid, System};
 use history::text::visible;
 use protocols::secret::{BYTES_MIN, ENCODED_BYTES_MAX, hide};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 use std::sync::{PoisonError, RwLock};
@@ -32,6 +33,8 @@ pub enum Secret {
     Variable(String),
     /// `{file(PATH)}`: the content of a file, without its final line break.
     File(String),
+    /// A value that is hidden only if it may be a secret.
+    Outside(Outside),
     /// `{captured.NAME}`: a value from a response.
     Captured {
         /// The key in a `capture` table.
@@ -69,6 +72,9 @@ impl Secret {
         if let Some(inside) = text.strip_prefix("{file(") {
             let (path, rest) = inside.split_once(")}")?;
             return (!path.contains('\n')).then(|| (Secret::File(path.to_owned()), rest));
+        }
+        if let Some((outside, rest)) = Outside::split(text) {
+            return Some((Secret::Outside(outside), rest));
         }
         if let Some(inside) = text.strip_prefix("{captured.") {
             let (name, rest) = inside.split_once('}')?;
@@ -132,10 +138,15 @@ impl Secret {
         values.get(self).cloned().unwrap_or_else(|| self.to_string())
     }
 
-    /// `None` for a captured value, which does not exist yet.
+    /// Reads and hides the value. `None` for a captured value, which does not exist yet.
     fn read(&self, dir: &str) -> Result<Option<String>, Invalid> {
         let text = match self {
             Secret::Captured { .. } => return Ok(None),
+            Secret::Outside(outside) => {
+                let value = outside.read(dir).map_err(|error| invalid!("{error:#}"))?;
+                outside.secrets_in(&value).iter().for_each(|part| hide(part));
+                return Ok(Some(value));
+            }
             Secret::Variable(name) => std::env::var(name)
                 .map_err(|_| invalid!("the environment variable is not set, or is not UTF-8"))?,
             Secret::File(path) => {
@@ -147,9 +158,10 @@ impl Secret {
         if value.contains(char::is_control) || !(BYTES_MIN..=BYTES_MAX).contains(&value.len()) {
             return Err(invalid!(
                 "a secret must be one line of {BYTES_MIN} to {BYTES_MAX} bytes, so that it can be hidden; for other values, \
-                 use [settings]"
+                 use [settings], {{var(NAME)}} or {{content(PATH)}}"
             ));
         }
+        hide(value);
         Ok(Some(value.to_owned()))
     }
 }
@@ -159,6 +171,7 @@ impl fmt::Display for Secret {
         match self {
             Secret::Variable(name) => write!(f, "{{env.{name}}}"),
             Secret::File(path) => write!(f, "{{file({path})}}"),
+            Secret::Outside(outside) => outside.fmt(f),
             Secret::Captured { name, .. } => write!(f, "{{captured.{name}}}"),
         }
     }
@@ -180,6 +193,19 @@ pub fn fill_secrets(text: &str) -> String {
 }
 
 impl System {
+    /// The files that secrets come from, relative to the descriptor's directory. Other paths are left out.
+    pub fn secret_files(&self) -> BTreeSet<String> {
+        let paths = self.secrets.iter().flat_map(|secret| match secret {
+            Secret::File(path) => vec![path],
+            Secret::Outside(outside) => outside.files(),
+            Secret::Variable(_) | Secret::Captured { .. } => Vec::new(),
+        });
+        paths
+            .filter_map(|path| path.strip_prefix("{dir}/"))
+            .map(str::to_owned)
+            .collect()
+    }
+
     /// Reads the secrets that the descriptor refers to, for the rest of this process.
     ///
     /// # Errors
@@ -195,7 +221,6 @@ impl System {
             let Some(value) = secret.read(&self.dir).map_err(unreadable)? else {
                 continue;
             };
-            hide(&value);
             VALUES
                 .write()
                 .unwrap_or_else(PoisonError::into_inner)

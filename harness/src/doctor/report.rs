@@ -5,6 +5,7 @@
 //! `hints`.
 
 use crate::client::Exchange;
+use crate::process::redaction;
 use protocols::secret;
 use results::text::{counted, visible, wrap};
 use std::collections::BTreeSet;
@@ -126,7 +127,7 @@ fn escape(bytes: &[u8]) -> Vec<String> {
 fn wrapped(line: &str, indent: usize) -> String {
     let width = crate::ui::text_width(std::io::stdout());
     // A secret that is broken across lines would no longer be recognised.
-    wrap(secret::mask(line).trim_end(), indent, width).join("\n") + "\n"
+    wrap(redaction::apply(line).trim_end(), indent, width).join("\n") + "\n"
 }
 
 /// Formats a duration: `32 ms`, `1.2 s`.
@@ -252,7 +253,7 @@ impl Report {
             if item.label != HINT {
                 return true;
             }
-            let hint = secret::mask(&item.lines.join("\n")).into_owned();
+            let hint = redaction::apply(&item.lines.join("\n")).into_owned();
             self.first_hint.get_or_insert_with(|| hint.clone());
             self.is_first(hint)
         });
@@ -261,7 +262,7 @@ impl Report {
 
     fn print(&self, text: &str) {
         if !self.is_silent {
-            crate::process::stdout::print(&secret::mask(text));
+            crate::process::stdout::print(&redaction::apply(text));
         }
     }
 

@@ -26,6 +26,7 @@ impl Plan {
             nodes: self.nodes.clone(),
             clients: self.all_clients(),
             descriptor: (!self.system.text.is_empty()).then(|| crate::plan::systems::DESCRIPTOR.to_owned()),
+            descriptor_text: self.system.text.clone(),
             command: command.chain(self.extra_args.iter().cloned()).collect(),
             node_args: node_args.cloned().collect(),
             program: config.program.clone(),

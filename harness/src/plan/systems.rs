@@ -15,6 +15,7 @@ mod snapshot;
 pub mod versions;
 
 use crate::plan::config::{RunConfig, parse_consistency_models};
+use crate::process::redaction;
 use anyhow::{Context, Result, anyhow, bail};
 pub use built_in::BUILT_IN;
 use descriptor::suggest;
@@ -22,7 +23,9 @@ use descriptor::{Operations, Settings, System};
 pub use installed::require_installed;
 pub use own_files::note_about_built_in;
 use protocols::maelstrom;
-pub use snapshot::{DESCRIPTOR, changed_since, save_copy};
+use results::Redaction;
+pub use results::store::DESCRIPTOR_FILE as DESCRIPTOR;
+pub use snapshot::{changed_since, save_copy};
 use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -82,6 +85,7 @@ fn read_descriptor(name: &str, settings: &Settings) -> Result<System> {
     let path = Path::new(name);
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read the descriptor {name}"))?;
     let directory = path.parent().unwrap_or(Path::new(""));
+    let text = snapshot::with_original_files(text, directory);
     let directory = std::path::absolute(directory.join("."))
         .with_context(|| format!("cannot find the directory of {name}"))?;
     let dir = directory
@@ -110,16 +114,21 @@ pub fn for_run(config: &RunConfig) -> Result<System> {
 /// # Errors
 /// If there is no such system, program or setting.
 pub fn find_configured(name: &str, program: Option<&str>, set: &[String]) -> Result<System> {
+    redaction::configure(Redaction::default().with_secrets_of("", set));
     let settings = Settings::parse(set).map_err(|error| anyhow!("--set {error}"))?;
     let mut system = find_with_settings(name, &settings).map_err(|error| {
         // The error points to a line of the descriptor. If the descriptor is valid without the settings,
         // blame them.
         if !set.is_empty() && find(name).is_ok() {
-            error.context(format!("--set {}", set.join(" --set ")))
+            error.context(format!(
+                "--set {}",
+                Redaction::default().words(set).join(" --set ")
+            ))
         } else {
             error
         }
     })?;
+    redaction::configure(Redaction::default().with_secrets_of(&system.text, set));
     if let Some(program) = program {
         let program = absolute_program(program)?;
         system.node.replace_program(&program)?;

@@ -1,24 +1,24 @@
 //! Redacts secrets from this process's output: stderr, the display, `harness.log` and events.
 //!
-//! The crate `results` redacts the documents of a run. A process works on one run or campaign, so one regular
-//! expression is enough.
+//! The crate `results` redacts the documents of a run.
 
 use results::Redaction;
 use std::borrow::Cow;
-use std::sync::OnceLock;
+use std::sync::{LazyLock, PoisonError, RwLock};
 
-static REDACTION: OnceLock<Redaction> = OnceLock::new();
+static REDACTION: LazyLock<RwLock<Redaction>> = LazyLock::new(RwLock::default);
 
-/// Applies this redaction from now on. Until then, only the passwords of URLs are hidden.
+/// Also applies this redaction from now on.
 pub fn configure(redaction: Redaction) {
-    // Later calls, for another system of a campaign or for `--confirm`, have the same expression.
-    let _ = REDACTION.set(redaction);
+    REDACTION
+        .write()
+        .unwrap_or_else(PoisonError::into_inner)
+        .extend(redaction);
 }
 
 /// Returns the text without its redacted parts, and without the descriptor's secrets.
 pub fn apply(text: &str) -> Cow<'_, str> {
-    let default = Redaction::default();
-    let redaction = REDACTION.get().unwrap_or(&default);
+    let redaction = REDACTION.read().unwrap_or_else(PoisonError::into_inner);
     match protocols::secret::mask(text) {
         Cow::Borrowed(text) => redaction.apply(text),
         Cow::Owned(masked) => Cow::Owned(redaction.apply(&masked).into_owned()),
@@ -27,5 +27,7 @@ pub fn apply(text: &str) -> Cow<'_, str> {
 
 /// Returns a stored command line with its secrets redacted.
 pub fn arguments(argv: &[String]) -> Vec<String> {
-    Redaction::of_arguments(argv).arguments(argv)
+    let mut redaction = Redaction::of_arguments(argv);
+    redaction.extend(REDACTION.read().unwrap_or_else(PoisonError::into_inner).clone());
+    redaction.arguments(argv)
 }

@@ -14,6 +14,7 @@ use evidence::conclusion::{Facts, failed_rules};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
+use std::borrow::Cow;
 use std::path::Path;
 
 /// A checked history, from which results are built.
@@ -83,8 +84,9 @@ impl Results {
         );
         let redaction = RunInfo::redaction_of(info);
         // The conclusion is derived from the original values, and the rows from redacted values.
+        let shown_history = redaction.history(history);
         let shown = Checked {
-            history: &redaction.history(history),
+            history: &shown_history,
             analysis: &redaction.analysis(analysis),
             ..checked
         };
@@ -99,8 +101,13 @@ impl Results {
             results.add_redacted_crash_logs(directory, &redaction);
             results.add_steps(checked, directory, &redaction)
         });
+        let mut is_stall_excused = results.never_worked();
         if results.violations.is_empty() && results.unknown.is_none() {
-            results.advice = AdviceRow::all(&results, shown, &set_aside, &failed);
+            results.advice = AdviceRow::all(&results, checked, &set_aside, &failed);
+            is_stall_excused |= results.advice.first().is_some_and(AdviceRow::may_excuse_stall);
+            if matches!(shown_history, Cow::Owned(_)) {
+                results.advice = AdviceRow::all(&results, shown, &set_aside, &failed);
+            }
         }
         results.conclusion = Conclusion::decide(Facts {
             history,
@@ -110,8 +117,7 @@ impl Results {
             crashes: &crashes,
             set_aside,
             disagreement: results.shown_disagreement().as_ref(),
-            is_stall_excused: results.never_worked()
-                || results.advice.first().is_some_and(AdviceRow::may_excuse_stall),
+            is_stall_excused,
             trace: results.steps.as_ref(),
             sentence_of_trace: results.sentence_of_trace(checked),
             other_stalls: other_stalls(history),

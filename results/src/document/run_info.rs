@@ -44,6 +44,9 @@ pub struct RunInfo {
     /// File name of the descriptor's copy in the run's directory. Absent if no copy was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub descriptor: Option<String>,
+    /// The text of that copy. Its literal secrets are part of [`RunInfo::redaction`].
+    #[serde(skip)]
+    pub descriptor_text: String,
     /// The node command from the descriptor, with placeholders.
     pub command: Vec<String>,
     /// Arguments that this run added to the node command.
@@ -150,9 +153,10 @@ impl RunInfo {
         Strictness::ALL.into_iter().find(is_requested).unwrap_or_default()
     }
 
-    /// Redaction that the run requested with `--redact`.
+    /// The literal secrets of the run, and the expression of its `--redact`.
     pub fn redaction(&self) -> Redaction {
-        Redaction::requested(self.text("redact"))
+        let words = [&self.argv[..], &self.command].concat();
+        Redaction::requested(self.text("redact")).with_secrets_of(&self.descriptor_text, &words)
     }
 
     /// The run's redaction, or the default redaction if there is no run.
@@ -170,6 +174,7 @@ impl RunInfo {
     }
 
     pub(crate) fn redact(&mut self, redaction: &Redaction) {
+        self.descriptor_text.clear();
         self.argv = redaction.arguments(&self.argv);
         self.command = redaction.words(&self.command);
         self.node_args = redaction.words(&self.node_args);

@@ -17,6 +17,7 @@ fn info(id: &str) -> RunInfo {
         nodes: vec!["n1".into()],
         clients: 1,
         descriptor: None,
+        descriptor_text: String::new(),
         command: vec![],
         node_args: vec![],
         program: None,

@@ -24,6 +24,7 @@ pub fn info() -> RunInfo {
         nodes: vec!["n1".into()],
         clients: 1,
         descriptor: None,
+        descriptor_text: String::new(),
         command: vec![],
         node_args: vec![],
         program: None,

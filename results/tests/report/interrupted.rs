@@ -26,6 +26,7 @@ fn info(options: serde_json::Value, load_max: Option<f64>) -> RunInfo {
         nodes: Vec::new(),
         clients: 10,
         descriptor: None,
+        descriptor_text: String::new(),
         command: Vec::new(),
         node_args: Vec::new(),
         program: None,

@@ -3,6 +3,7 @@
 use super::Protocol;
 use super::known::SERVERS;
 use super::service::Service;
+use protocols::secret::percent_encode;
 
 /// The protocol of the nodes that serve clients.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,15 +77,15 @@ impl Guess {
     }
 }
 
-/// Percent-encodes a URL component.
+/// Percent-encodes a URL component. The references to outside values stay, because a run encodes their values.
 fn encode(text: &str) -> String {
-    let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"-._~".contains(&b);
-    let encoded = |b: u8| {
-        if is_plain(b) {
-            char::from(b).to_string()
-        } else {
-            format!("%{b:02X}")
-        }
-    };
-    text.bytes().map(encoded).collect()
+    let (mut encoded, mut rest) = (String::new(), text);
+    while let Some(start) = rest.find('\0')
+        && let Some(length) = rest[start..].find(")}")
+    {
+        let (reference, after) = rest[start..].split_at(length + ")}".len());
+        encoded += &(percent_encode(&rest[..start]) + &reference.replace('\0', "{"));
+        rest = after;
+    }
+    encoded + &percent_encode(rest)
 }

@@ -1,9 +1,11 @@
 //! `volumes`, `configs` and `secrets` of a service. Volumes and data directories start empty, and small text files
-//! are copied into the descriptor.
+//! are copied into the descriptor. It only refers to a file with secrets.
 
 use super::file::{Yaml, at};
 use super::quote::template;
+use super::references::{Place, Use, path_from};
 use super::service::{Mount, Reader, Service};
+use crate::outside::Outside;
 use crate::text_file::read_text;
 use crate::{FILES_MAX, check_directory, check_not_reserved};
 use anyhow::{Result, anyhow, bail};
@@ -67,10 +69,10 @@ impl Reader<'_> {
             let path = self.path(source);
             let is_data = !is_read_only && is_data(target) && (path.is_dir() || !path.exists());
             if is_data {
-                keep_configuration(service, &path, target, line)?;
+                keep_configuration(self, service, &path, target, line)?;
             } else if path.exists() {
                 let count = service.files.len();
-                copy(service, &path, target, 0)?;
+                copy(self, service, &path, target, 0)?;
                 if service.files.len() > count {
                     return Ok(());
                 }
@@ -102,10 +104,28 @@ impl Reader<'_> {
                 .display()
                 .to_string();
             let value = |key: &str| self.file.get(kind)?.get(name)?.get_text(key);
-            let content = value("content").map(str::to_owned);
-            let content = content.or_else(|| self.variables.get(value("environment")?));
+            let variable = value("environment").and_then(|name| self.variable(name));
+            let (content, uses) = match (value("content"), variable) {
+                (Some(text), _) => {
+                    let marked = self
+                        .marked
+                        .get(kind)
+                        .and_then(|all| all.get(name)?.get_text("content"));
+                    (Some(text.to_owned()), self.uses(marked.as_slice()))
+                }
+                (None, variable) => (
+                    variable.as_ref().map(|it| it.value.clone()),
+                    Vec::from_iter(variable),
+                ),
+            };
+            service.uses.insert(Place::File(target.clone()), uses);
             let added = match (value("file"), content) {
-                (Some(file), _) => copy(service, &self.path(file), &target, 0),
+                (Some(file), _) if kind == "secrets" => {
+                    let path = self.path(file);
+                    copy(self, service, &path, &target, 0)
+                        .and_then(|()| self.refer_to_all(service, &path, &target))
+                }
+                (Some(file), _) => copy(self, service, &self.path(file), &target, 0),
                 (None, Some(text)) => add_file(service, &target, text),
                 (None, None) => Err(anyhow!(
                     "the content of {name} is unknown; give it a `file` in the top-level `{kind}`"
@@ -113,6 +133,29 @@ impl Reader<'_> {
             };
             added.map_err(|reason| at(entry.line, reason))?;
         }
+        Ok(())
+    }
+
+    /// Keeps a secret out of the descriptor: one file, or all files below a directory.
+    fn refer_to_all(&self, service: &mut Service, path: &Path, target: &str) -> Result<()> {
+        for file in Vec::from_iter(service.files.keys().cloned()) {
+            if let Ok(below) = Path::new(&file).strip_prefix(target) {
+                let source = PathBuf::from_iter(path.components().chain(below.components()));
+                self.refer(service, &source, &file, true)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes the descriptor refer to `path` for the text of a service's file. See [`Use::is_secret`].
+    fn refer(&self, service: &mut Service, path: &Path, target: &str, is_secret: bool) -> Result<()> {
+        let content = Use {
+            source: Outside::Content(path_from(self.descriptor_directory, path)?),
+            value: service.files[target].clone(),
+            before: String::new(),
+            is_secret,
+        };
+        service.uses.insert(Place::File(target.to_owned()), vec![content]);
         Ok(())
     }
 
@@ -149,7 +192,13 @@ fn is_configuration(target: &str) -> bool {
 
 /// Copies only the configuration files from a data directory, because the other files are left over from
 /// earlier runs.
-fn keep_configuration(service: &mut Service, directory: &Path, target: &str, line: usize) -> Result<()> {
+fn keep_configuration(
+    reader: &Reader<'_>,
+    service: &mut Service,
+    directory: &Path,
+    target: &str,
+    line: usize,
+) -> Result<()> {
     if !directory.exists() {
         return Ok(());
     }
@@ -160,7 +209,7 @@ fn keep_configuration(service: &mut Service, directory: &Path, target: &str, lin
         let is_named = || name.contains("conf") || extension == "pem" || extension == "key";
         let path = directory.join(&name);
         if CONFIGURATION.contains(&extension) || is_named() {
-            copy(service, &path, &format!("{target}/{name}"), 0)?;
+            copy(reader, service, &path, &format!("{target}/{name}"), 0)?;
         } else {
             has_data = true;
             service
@@ -179,16 +228,31 @@ fn keep_configuration(service: &mut Service, directory: &Path, target: &str, lin
 }
 
 /// Copies a file, or all files below a directory.
-fn copy(service: &mut Service, path: &Path, target: &str, depth: usize) -> Result<()> {
+fn copy(reader: &Reader<'_>, service: &mut Service, path: &Path, target: &str, depth: usize) -> Result<()> {
     if path.is_dir() && depth < DEPTH_MAX {
         let mut names = entries(path)?.into_iter();
-        return names
-            .try_for_each(|name| copy(service, &path.join(&name), &format!("{target}/{name}"), depth + 1));
+        return names.try_for_each(|name| {
+            copy(
+                reader,
+                service,
+                &path.join(&name),
+                &format!("{target}/{name}"),
+                depth + 1,
+            )
+        });
     }
     // Read only regular files: a pipe would block, and a device may never reach end of file.
     let text = path.is_file().then(|| read_text(path, FILE_BYTES_MAX).ok());
     match text.flatten().filter(|text| !text.contains('\0')) {
-        Some(text) => add_file(service, target, text),
+        Some(text) => {
+            let is_private = secrets::is_private(path, reader.directory, text.as_bytes());
+            let has_secrets = is_private || secrets::has_password(path, text.as_bytes());
+            add_file(service, target, text)?;
+            if has_secrets {
+                reader.refer(service, path, target, is_private)?;
+            }
+            Ok(())
+        }
         None => bail!(
             "{} is not a readable text file of at most 64 KiB; build an image that contains {target}, or \
              remove the mount",

@@ -5,13 +5,14 @@
 //! Read next: `environment`, `mounts`, `ports`, and `unsupported` for the keys that have no descriptor
 //! equivalent.
 
-use super::env_file::Variables;
 use super::file::{Key, Value, Yaml, at};
 use super::health::{self, Health};
 use super::image::Image;
 use super::ports::{self, Published};
 use super::program::Program;
+use super::references::{Place, Use};
 use super::unsupported;
+use crate::env_file::Variables;
 use crate::{StopSignal, check_directory};
 use anyhow::Result;
 use std::collections::BTreeMap;
@@ -54,6 +55,8 @@ pub struct Service {
     pub env: BTreeMap<String, String>,
     /// The text of mounted files, by their path in the image.
     pub files: BTreeMap<String, String>,
+    /// The outside values in each text, in their order.
+    pub uses: BTreeMap<Place, Vec<Use>>,
     /// Data directories in the image.
     pub volumes: Vec<String>,
     pub mounts: Vec<Mount>,
@@ -77,7 +80,12 @@ pub struct Service {
 /// The context that services refer to: the Compose file, its directory and its variables.
 pub struct Reader<'a> {
     pub file: &'a Yaml,
+    /// The same file with marked names in place of the values of its variables.
+    pub marked: &'a Yaml,
     pub directory: &'a Path,
+    pub descriptor_directory: &'a Path,
+    /// The path of `.env` in the descriptor, if that file exists.
+    pub env_file: Option<String>,
     pub variables: &'a Variables,
 }
 
@@ -123,7 +131,7 @@ pub fn is_comment(line: &str) -> bool {
 }
 
 impl Reader<'_> {
-    pub fn read(&self, name: &Key, yaml: &Yaml) -> Service {
+    pub fn read(&self, name: &Key, yaml: &Yaml, marked: &Yaml) -> Service {
         let mut service = Service {
             name: name.text.clone(),
             line: name.line,
@@ -131,9 +139,9 @@ impl Reader<'_> {
             ..Service::default()
         };
         let mut errors = Vec::new();
-        for (key, value) in yaml.entries() {
+        for ((key, value), (_, marked)) in yaml.entries().iter().zip(marked.entries()) {
             service.lines.insert(key.text.clone(), key.line);
-            errors.extend(self.read_key(&mut service, key, value).err());
+            errors.extend(self.read_key(&mut service, key, value, marked).err());
         }
         if service.image.name.is_empty() && service.image.build.is_none() {
             errors.push(at(name.line, "the service has no image; add `image` or `build`"));
@@ -160,20 +168,34 @@ impl Reader<'_> {
         service
     }
 
-    fn read_key(&self, service: &mut Service, key: &Key, value: &Yaml) -> Result<()> {
+    fn read_key(&self, service: &mut Service, key: &Key, value: &Yaml, marked: &Yaml) -> Result<()> {
         let (line, text) = (key.line, value.text().unwrap_or_default());
         match key.text.as_str() {
             "image" => service.image.name = text.to_owned(),
             "build" => service.image.read_build(value, self.directory)?,
             "profiles" => service.has_profile = !value.elements().is_empty(),
-            "entrypoint" => service.entrypoint = words(value)?,
-            "command" => service.command = words(value)?,
-            "environment" => self.environment(service, value)?,
+            "entrypoint" => {
+                service.entrypoint = words(value)?;
+                service
+                    .uses
+                    .insert(Place::Entrypoint, self.uses(&words(marked)?.unwrap_or_default()));
+            }
+            "command" => {
+                service.command = words(value)?;
+                service
+                    .uses
+                    .insert(Place::Command, self.uses(&words(marked)?.unwrap_or_default()));
+            }
+            "environment" => self.environment(service, value, marked)?,
             "env_file" => self.env_files(service, value)?,
             "volumes" => self.volumes(service, value)?,
             "configs" | "secrets" => self.configs(service, &key.text, value)?,
             "ports" | "expose" => ports::read(service, value)?,
-            "healthcheck" => service.health = health::read(value)?,
+            "healthcheck" => {
+                service.health = health::read(value)?;
+                let test = Vec::from_iter(marked.get("test").into_iter().flat_map(Yaml::texts));
+                service.uses.insert(Place::Health, self.uses(&test));
+            }
             "user" | "working_dir" | "stop_signal" | "hostname" | "container_name" if text.is_empty() => {}
             "user" => drop(service.settings.insert("user", text.to_owned())),
             "working_dir" => drop(service.settings.insert("working_dir", directory(text, line)?)),

@@ -6,6 +6,7 @@ use super::file::at;
 use super::mounts::add_file;
 use super::program::{self, Program};
 use super::quote::PEERS;
+use super::references::{Place, restore_words};
 use super::roles::Role;
 use super::service::{Condition, Service};
 use anyhow::{Result, anyhow, bail};
@@ -62,7 +63,8 @@ fn convert_job(job: &Service, roles: &mut [Role]) -> Result<Setup> {
     else {
         bail!("`setup` runs in a node, and no node has its image; give it the image of a node");
     };
-    let mut command = with_peer_addresses(command(job)?, job, &roles[role])?;
+    let command = with_peer_addresses(command(job)?, job, &roles[role])?;
+    let mut command = restore_words(&mut job.clone(), &[Place::Entrypoint, Place::Command], &command)?;
     let mut conditions = roles
         .iter()
         .flat_map(|role| &role.nodes)

@@ -35,14 +35,17 @@ fn every_node_has_the_command_environment_and_files_of_its_service() {
 
 fn compare(file: &Path) {
     let remarks = &mut Remarks::default();
-    let services = read_services(file, remarks).unwrap();
+    let services = read_services(file, Path::new("db"), remarks).unwrap();
     let conversion = Conversion::read(file, &[], Path::new("db"), remarks).unwrap();
     let clients = ClientSections {
         failover_ms: None,
         database: String::new(),
         workloads: String::new(),
     };
-    let system = System::parse(&conversion.descriptor("db", &clients).unwrap(), "db").unwrap();
+    let mut system = System::parse(&conversion.descriptor("db", &clients).unwrap(), "db").unwrap();
+    // Any directory beside `db` leads to the same files.
+    "src".clone_into(&mut system.dir);
+    system.load_secrets().unwrap();
     let layout = system.layout(&system.default_nodes()).unwrap();
     let hosts: Vec<_> = layout
         .into_iter()

@@ -5,6 +5,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod references;
 mod refusals;
 
 use descriptor::compose::{ClientSections, Conversion, Protocol, Remarks};

@@ -12,7 +12,7 @@ use descriptor::{NodeInfo, Operations, RequestVariables, System};
 use results::document::CoreRow;
 use results::export::Repetition;
 use results::store::STEPS_FILE;
-use results::{Results, RunDir, RunInfo, Store};
+use results::{Redaction, Results, RunDir, RunInfo, Store};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -71,6 +71,7 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
         return Ok(Repetition::default());
     };
     let mut argv = replay::arguments(run, &info, Part::All)?;
+    let redaction = info.redaction();
     let mut files = Vec::new();
     let schedule = match std::fs::read_to_string(run.file(STEPS_FILE)) {
         Ok(steps) if results.stepped_finding().is_some() => Some((STEPS_FILE, steps)),
@@ -87,26 +88,18 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     }
     if let Some((index, name)) = replay::system(&argv)
         && (name.contains('/') || name.ends_with(".toml"))
-        && let Ok(descriptor) = std::fs::read_to_string(run.file(DESCRIPTOR))
+        && !info.descriptor_text.is_empty()
     {
-        files.push(("system.toml".to_owned(), descriptor));
+        files.push((
+            "system.toml".to_owned(),
+            redaction.configuration(&info.descriptor_text),
+        ));
         "./system.toml".clone_into(&mut argv[index]);
     }
     let system = system(run, &info);
-    let node_files = system.as_ref().map(|system| node_files(system, &argv));
-    let database = system.as_ref().and_then(|system| system.node.database.as_ref());
-    let first = system
+    let node_files = system
         .as_ref()
-        .map(|system| node_info(system, &info, info.nodes.first().map_or("", String::as_str)));
-    let database_url = database.zip(first).map(|(database, node)| {
-        database.url(
-            &NodeInfo {
-                name: "node".to_owned(),
-                ..node
-            },
-            "node",
-        )
-    });
+        .map(|system| node_files(system, &argv, &redaction));
     let requests = system.as_ref().map(|system| requests(system, &info, results));
     let client_program = match system.as_ref().and_then(|system| operations(system, &info)) {
         Some(Operations::Program(program)) => program.words(),
@@ -119,7 +112,7 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     for (name, value) in set_options(&info).iter().filter_map(|pair| pair.split_once('=')) {
         settings.insert(name.to_owned(), value.to_owned());
     }
-    let descriptor = std::fs::read_to_string(run.file(DESCRIPTOR)).unwrap_or_default();
+    let settings = Vec::from_iter(settings.iter().map(|(name, value)| format!("{name}={value}")));
     let replays = || results.replays.as_ref().map(|replays| replays.sentence());
     Ok(Repetition {
         about,
@@ -130,23 +123,19 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
             .as_ref()
             .map(|system| system.description.clone())
             .unwrap_or_default(),
-        workload_comment: workload_comment(&descriptor, &info.workload),
-        settings: settings
-            .iter()
-            .map(|(name, value)| setting(name, value))
-            .collect(),
+        workload_comment: workload_comment(&info.descriptor_text, &info.workload),
+        settings: redaction.words(&settings),
         fault_purposes: fault_purposes(run).unwrap_or_default(),
         client_program,
         requests: requests.unwrap_or_default(),
         node_files: node_files.unwrap_or_default(),
         argv: without_redaction(argv),
         files,
-        database_url,
     })
 }
 
 /// The templates of a node's files, and the built-in programs in its command, which a maintainer cannot see otherwise.
-fn node_files(system: &System, argv: &[String]) -> Vec<(String, String)> {
+fn node_files(system: &System, argv: &[String], redaction: &Redaction) -> Vec<(String, String)> {
     let is_tested = |name: &str| replay::system(argv).is_some_and(|(_, typed)| typed == name);
     let programs = systems::BUILT_IN
         .iter()
@@ -155,16 +144,11 @@ fn node_files(system: &System, argv: &[String]) -> Vec<(String, String)> {
     let command = system.node.command_words();
     let started = programs.filter(|(path, _)| command.iter().any(|word| word.ends_with(path)));
     let mut files = system.node.file_templates();
+    for (_, text) in &mut files {
+        *text = redaction.configuration(text);
+    }
     files.extend(started.map(|&(path, text)| (path.to_owned(), text.to_owned())));
     files
-}
-
-/// Formats a setting. The value is omitted if the name suggests a secret.
-fn setting(name: &str, value: &str) -> String {
-    let is_secret = ["pass", "secret", "token"]
-        .iter()
-        .any(|word| name.to_lowercase().contains(word));
-    format!("{name}={}", if is_secret { "…" } else { value })
 }
 
 /// The comment lines directly above the table of a workload, which say what the workload tests.

@@ -3,23 +3,33 @@
 //!
 //! With the copy, a run can be understood and repeated after the originals have changed. The run
 //! itself uses the originals. Files that a program loads without being named in the descriptor are
-//! not copied, and neither are files with a secret or a private key.
+//! not copied. Of a private file or a file with secrets, the run keeps only the path and a checksum.
 
-use super::DIRECTORY;
+use super::{DESCRIPTOR, DIRECTORY};
 use anyhow::{Context, Result};
 use descriptor::System;
 use nix::fcntl::OFlag;
+use regex::{Captures, Regex};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Read, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Component, Path};
 
-/// Path of the descriptor's copy in a run. The files that it names are next to it, so its `{dir}`
-/// works.
-pub const DESCRIPTOR: &str = "system/descriptor.toml";
+/// The list of the files that were not copied because of their secrets, beside the copy of the descriptor.
+const PRIVATE_FILES: &str = "private-files.json";
 /// Maximum size of a copied file. Larger files are usually compiled programs.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const FILES_MAX: usize = 32;
+
+#[derive(Serialize, Deserialize)]
+struct PrivateFile {
+    /// The absolute path of the original.
+    path: String,
+    sha256: String,
+}
 
 /// Copies the descriptor and the files that it names into the directory of a run. Warns about files
 /// that are too large or missing.
@@ -32,7 +42,12 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
     std::fs::create_dir_all(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
     let copy = run.join(DESCRIPTOR);
     std::fs::write(&copy, &system.text).with_context(|| format!("cannot write {}", copy.display()))?;
-    for name in system.named_files().iter().take(FILES_MAX) {
+    let (secret_files, named_files) = (system.secret_files(), system.named_files());
+    let mut private = BTreeMap::new();
+    for name in secret_files
+        .iter()
+        .chain(named_files.difference(&secret_files).take(FILES_MAX))
+    {
         let (original, copy) = (Path::new(&system.dir).join(name), directory.join(name));
         if copy.exists() {
             // A program of a built-in system, or the descriptor itself.
@@ -43,7 +58,15 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
             .components()
             .all(|part| matches!(part, Component::Normal(_)));
         match read(&original) {
-            Ok(Some((bytes, _))) if is_confidential(&bytes) => {}
+            Ok(Some((bytes, _))) if secret_files.contains(name) || has_secrets(system, &original, &bytes) => {
+                let file = PrivateFile {
+                    path: original.display().to_string(),
+                    sha256: sha256(&bytes),
+                };
+                private.insert(name, file);
+            }
+            // A variable may come from the environment instead of its file.
+            _ if secret_files.contains(name) => {}
             Ok(Some((bytes, mode))) if is_below => {
                 write(&copy, &bytes, mode).with_context(|| format!("cannot write {}", copy.display()))?;
             }
@@ -56,11 +79,50 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
             Err(error) => tracing::warn!("{} is not copied into the run: {error}", original.display()),
         }
     }
+    if !private.is_empty() {
+        let list = directory.join(PRIVATE_FILES);
+        std::fs::write(&list, serde_json::to_vec_pretty(&private)?)
+            .with_context(|| format!("cannot write {}", list.display()))?;
+    }
     Ok(())
 }
 
-fn is_confidential(bytes: &[u8]) -> bool {
-    protocols::secret::is_in(bytes) || memchr::memmem::find(bytes, b"PRIVATE KEY-----").is_some()
+fn has_secrets(system: &System, path: &Path, bytes: &[u8]) -> bool {
+    protocols::secret::is_in(bytes)
+        || secrets::is_private(path, Path::new(&system.dir), bytes)
+        || secrets::has_password(path, bytes)
+}
+
+fn sha256(bytes: &[u8]) -> String {
+    Sha256::digest(bytes)
+        .iter()
+        .map(|byte| format!("{byte:02x}"))
+        .collect()
+}
+
+/// The private files of the copy in a directory, by their names below `{dir}`.
+fn private_files(directory: &Path) -> BTreeMap<String, PrivateFile> {
+    let list = read(&directory.join(PRIVATE_FILES)).ok().flatten();
+    list.and_then(|(json, _)| serde_json::from_slice(&json).ok())
+        .unwrap_or_default()
+}
+
+/// If a descriptor is the copy in a run, makes it name the originals of the private files that its directory lacks.
+pub fn with_original_files(mut descriptor: String, directory: &Path) -> String {
+    for (name, file) in private_files(directory) {
+        // The path has to fit into any string of TOML.
+        let is_plain = !file
+            .path
+            .contains(|c: char| c.is_control() || "\"'\\{".contains(c));
+        if let Ok(reference) = Regex::new(&format!(r"\{{dir\}}/{}([^\w./-])", regex::escape(&name)))
+            && is_plain
+            && !directory.join(&name).exists()
+        {
+            let original = |found: &Captures<'_>| format!("{}{}", file.path, &found[1]);
+            descriptor = reference.replace_all(&descriptor, original).into_owned();
+        }
+    }
+    descriptor
 }
 
 /// Lists the files of a system that differ from the copy in a run, the descriptor first. A file that can no
@@ -74,7 +136,7 @@ pub fn changed_since(run: &Path, system: &System) -> Vec<String> {
         changed.push("the descriptor".to_owned());
     }
     for name in system.named_files() {
-        // Files that were not copied cannot be compared.
+        // Large files cannot be compared.
         let Ok(copy) = std::fs::read(run.join(DIRECTORY).join(&name)) else {
             continue;
         };
@@ -86,6 +148,12 @@ pub fn changed_since(run: &Path, system: &System) -> Vec<String> {
                 .map(|(bytes, _)| bytes),
         };
         if current != Some(copy) {
+            changed.push(name);
+        }
+    }
+    for (name, file) in private_files(&run.join(DIRECTORY)) {
+        let current = read(&Path::new(&system.dir).join(&name)).ok().flatten();
+        if current.is_none_or(|(bytes, _)| sha256(&bytes) != file.sha256) {
             changed.push(name);
         }
     }

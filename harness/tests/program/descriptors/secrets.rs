@@ -1,8 +1,9 @@
-//! Secrets in options and descriptors: `--redact`, and the passwords of URLs. The only node exits at once, so
+//! Secrets in options and descriptors: `--redact`, literal passwords, and private files. The only node exits at once, so
 //! that the runs are short. Read next: `redaction` for secrets in the output of nodes.
 
 use crate::place::{Place, err, out};
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
 const SECRET: &str = "opensesame1";
 
@@ -53,8 +54,13 @@ fn assert_hidden(what: &str, text: &str) {
 fn secrets_in_options_are_in_no_output_or_report() {
     let password = format!("password={SECRET}");
     let url = format!("backup=https://app:{SECRET}@backup/db");
+    let plain = format!("backup={SECRET}");
     // The regular expression is the secret itself.
-    for options in [&["--set", &password, "--redact", SECRET][..], &["--set", &url]] {
+    for options in [
+        &["--set", &plain, "--redact", SECRET][..],
+        &["--set", &password],
+        &["--set", &url],
+    ] {
         let place = Place::new();
         for format in ["json", "ndjson"] {
             assert_hidden(
@@ -91,4 +97,78 @@ fn an_issue_lacks_the_password_of_the_database_without_redact() {
     let issue = out(&exported) + &err(&exported);
     assert_hidden("issue", &issue);
     assert!(issue.contains("postgres://app:{settings.password}@"), "{issue}");
+}
+
+/// The built-in Paxos with a certain bug, and with a secret in each place. Each long secret begins with `made-up`.
+const WITH_SECRETS: &str = r#"
+name = "mydb"
+description = "a node with many secrets"
+nodes = 1
+settings = { api_token = "none", code = "none" }
+[node]
+command = ["sh", "-c", """
+echo "$DB_PASSWORD $OUTSIDE" >&2; test "$SHORT" = 1 && cat "$1" "$2" >/dev/null && shift 5 && exec "$@"
+""", "sh", "{dir}/key", "{dir}/.env", "{dir}/db.conf", "{dir}/plain.conf", "{settings.api_token}",
+  "{harness}", "paxos-node", "--id", "n1", "--listen", "{ip}:7000", "--data", "{data}", "--peers", "n1={ip}:7001",
+  "--bug", "answer-own-value"]
+env = { DB_PASSWORD = "made-up-env", PIN_PASSWORD = "1", SHORT = "{var(SHORT, {dir}/vars)}", OUTSIDE = "{dotenv(LONG, {dir}/vars)}" }
+ports = [7000, 7001]
+login = { user = "app", password = "made-up-login", ports = [7001] }
+[workload.decree.propose]
+method = "POST"
+url = "http://{ip}:7000/decrees/{key}/propose"
+headers = { content-type = "application/json", authorization = "Bearer made-up-header", x-api-key = "{settings.code}" }
+body = '{"value": {value}}'
+answers = [{ status = 200, outcome = "ok", value = "/value" }]
+"#;
+
+#[test]
+fn literal_secrets_are_in_no_report_and_outside_secrets_are_not_in_the_store() {
+    let place = Place::new();
+    let descriptor = place.write("mydb.toml", WITH_SECRETS);
+    for (name, text, mode) in [
+        (".env", "A=kept-outside-1", 0o644),
+        ("key", "kept-outside-2", 0o600),
+        ("db.conf", "password = kept-outside-3\n", 0o644),
+        ("vars", "SHORT=1\nLONG=kept-outside-4\n", 0o644),
+        ("plain.conf", "port = 1\n", 0o644),
+    ] {
+        fs::set_permissions(place.write(name, text), fs::Permissions::from_mode(mode)).unwrap();
+    }
+    let options =
+        "--nemesis none --steps off --concurrency 3 --client-timeout 20s --op-limit 1000 --fail-fast";
+    let settings = "--set api_token=made-up-setting --set code=made-up-code";
+    let console = place.expect_words(1, &format!("test {descriptor} {options} {settings}"));
+    let run = place.latest();
+    let mut outputs = vec![console, place.expect(1, "check latest")];
+    outputs.extend(["issue", "perfetto", "svg"].map(|it| place.expect(0, &format!("export {it} latest"))));
+    outputs.extend(["report.html", "summary.md", "junit.xml", "results.json"].map(|it| place.read(it)));
+    for output in &outputs {
+        assert!(!output.contains("made-up"), "{output}");
+    }
+    let issue = &outputs[2];
+    assert!(
+        issue.contains("PIN_PASSWORD = \"███\"") && issue.contains("nodes = 1"),
+        "{issue}"
+    );
+    assert!(place.read("nodes/n1/stderr.log").contains("made-up-env"));
+    assert_eq!(place.read("system/descriptor.toml"), WITH_SECRETS);
+    assert_eq!(place.read("system/plain.conf"), "port = 1\n");
+    let copies = place
+        .shell(r#"grep -rl kept-outside "$0""#)
+        .arg(place.store())
+        .output()
+        .unwrap();
+    assert_eq!((copies.status.code(), out(&copies).as_str()), (Some(1), ""));
+
+    let replay = format!("replay {} --times 1", run.display());
+    place.write("key", "another");
+    let text = place.expect_words(1, &replay);
+    assert!(
+        text.contains("key has changed since the run") && !text.contains("made-up"),
+        "{text}"
+    );
+    // The run's copy of the descriptor needs the project's private files.
+    fs::remove_file(&descriptor).unwrap();
+    assert!(place.expect_words(1, &replay).contains("using the run's copy"));
 }

@@ -62,21 +62,6 @@ pub struct Repetition {
     pub argv: Vec<String>,
     /// The names and contents of the files that `argv` refers to.
     pub files: Vec<(String, String)>,
-    /// URL of a node's SQL server. The URL is not shown, but its password is hidden wherever it occurs.
-    pub database_url: Option<String>,
-}
-
-impl Repetition {
-    /// All texts that may contain a URL with a password.
-    fn texts(&self) -> impl Iterator<Item = &String> {
-        let named = [&self.requests, &self.node_files, &self.files]
-            .into_iter()
-            .flatten();
-        named
-            .map(|(_, text)| text)
-            .chain(&self.argv)
-            .chain(&self.database_url)
-    }
 }
 
 /// Writes the report. `None` if the run has neither a violation nor a system that stopped working.
@@ -84,15 +69,13 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
     // A suspected stall is still worth a look by those who know the system.
     let is_reported = |it: &&Finding| it.certainty != Certainty::Suspected || it.kind == FindingKind::Stall;
     let finding = results.conclusion.findings.first().filter(is_reported)?;
-    // The report is public, and a descriptor also has the password where it creates the user.
-    let add_passwords = |redaction: Redaction, text: &String| redaction.with_passwords_in(text);
-    let redaction = repetition.texts().fold(run.redaction.clone(), add_passwords);
+    let redaction = run.redaction;
     let violation = results.first_violation();
     let counterexample = Counterexample::first(results);
     let faults = Faults::new(results, violation, FAULT_EVENTS_MAX);
     let mut sections = vec![format!("# {}", title(results, finding, &faults))];
-    sections.extend(summary::sections(run, results, finding, repetition, &redaction));
-    sections.extend(reproduce::command_section(results, repetition, &redaction));
+    sections.extend(summary::sections(run, results, finding, repetition, redaction));
+    sections.extend(reproduce::command_section(results, repetition, redaction));
     // The times and clients of a stepped round mean nothing, and its steps have the log lines.
     if !finding.is_stepped {
         sections.extend(timeline::sections(counterexample.as_ref(), &faults, repetition));
@@ -104,14 +87,14 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
     }
     sections.extend(headed(
         "Configuration",
-        Vec::from_iter(configuration(run, results, repetition, &redaction)),
+        Vec::from_iter(configuration(run, results, repetition, redaction)),
     ));
     sections.extend(headed("Steps", blocks(steps(results))));
     sections.extend(headed("Crashes", blocks(crashes(results))));
     sections.extend(blocks([set_aside(results)]));
     sections.extend(headed(
         "How to reproduce",
-        reproduce::sections(results, repetition, &redaction),
+        reproduce::sections(results, repetition, redaction),
     ));
     sections.iter_mut().for_each(|section| redaction.text(section));
     Some(bounded(&sections, CUT))

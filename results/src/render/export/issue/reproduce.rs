@@ -58,7 +58,7 @@ pub(super) fn sections(results: &Results, repetition: &Repetition, redaction: &R
         let requests = repetition.requests.iter();
         let requests = requests.map(|(label, request)| {
             // An operation may have several requests or statements, and a comment before them.
-            let request = redaction.apply(request);
+            let request = redaction.configuration(request);
             let lines = request
                 .lines()
                 .take(REQUEST_LINES_MAX)

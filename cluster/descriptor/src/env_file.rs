@@ -1,6 +1,9 @@
 //! Parses files of `NAME=value` lines: `.env` next to the Compose file, and the `env_file` of a service.
 
-use super::interpolate::fill;
+mod interpolate;
+
+pub use interpolate::fill;
+
 use crate::text_file::read_text;
 use anyhow::{Context, Result, anyhow, bail};
 use std::collections::BTreeMap;
@@ -25,19 +28,18 @@ pub struct Variables {
 type Entry = (String, String);
 
 impl Variables {
-    /// Reads the file `.env` in this directory, if it exists. Some projects have a directory named `.env`,
-    /// which is ignored.
-    pub fn from_directory(directory: &Path) -> Result<Variables> {
-        let path = directory.join(".env");
+    /// Reads a file such as `.env`, if it exists. Some projects have a directory of that name, which is ignored.
+    pub fn from_file(path: &Path) -> Result<Variables> {
         let mut variables = Variables::default();
         if path.is_file() {
-            variables.values = variables.read_file(&path)?;
+            variables.values = variables.read_file(path)?;
         }
-        let directory = std::path::absolute(directory.join("."))?;
+        let directory = std::path::absolute(path.with_file_name("."))?;
         variables.directory = Some(directory.display().to_string());
         Ok(variables)
     }
 
+    /// The value in the environment, or else in the file.
     pub fn get(&self, name: &str) -> Option<String> {
         let directory = self.directory.clone().filter(|_| name == "PWD");
         let value = directory.or_else(|| std::env::var(name).ok());
@@ -147,7 +149,7 @@ mod tests {
     fn read(text: &str) -> Result<Variables> {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join(".env"), text).unwrap();
-        Variables::from_directory(directory.path())
+        Variables::from_file(&directory.path().join(".env"))
     }
 
     #[test]
@@ -182,7 +184,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         std::fs::create_dir(directory.path().join(".env")).unwrap();
         assert!(
-            Variables::from_directory(directory.path())
+            Variables::from_file(&directory.path().join(".env"))
                 .unwrap()
                 .values
                 .is_empty()

@@ -1,0 +1,50 @@
+//! Files that must stay where their owner keeps them.
+
+use crate::Literals;
+use crate::assignments::is_secret_name;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+/// The extensions of files with keys or variables.
+const KEY_FILES: [&str; 7] = ["env", "envrc", "jks", "key", "keystore", "p12", "pfx"];
+/// The extensions of files with settings. In a program, `token = next()` is no secret.
+const CONFIGURATIONS: [&str; 11] = [
+    "",
+    "cfg",
+    "cnf",
+    "conf",
+    "ini",
+    "json",
+    "properties",
+    "toml",
+    "txt",
+    "yaml",
+    "yml",
+];
+
+/// Whether other users may not read a file, or it exists to hold secrets. Only the directories below `base` count, because
+/// a home directory is usually private as a whole.
+pub fn is_private(path: &Path, base: &Path, content: &[u8]) -> bool {
+    let lacks = |path: &Path, bit: u32| path.metadata().is_ok_and(|it| it.permissions().mode() & bit == 0);
+    let directories = path.ancestors().skip(1);
+    let mut directories = directories.take_while(|it| it.starts_with(base) && *it != base);
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
+    lacks(path, 0o004)
+        || directories.any(|it| !it.ends_with("..") && lacks(it, 0o001))
+        || name.starts_with(".env.")
+        || KEY_FILES.contains(&extension)
+        || configuration(path, content).is_some() && is_secret_name(&name)
+        || String::from_utf8_lossy(content).contains("PRIVATE KEY-----")
+}
+
+/// Whether a file of settings has a literal secret among them.
+pub fn has_password(path: &Path, content: &[u8]) -> bool {
+    configuration(path, content).is_some_and(|text| !Literals::default().in_configuration(text).is_empty())
+}
+
+fn configuration<'a>(path: &Path, content: &'a [u8]) -> Option<&'a str> {
+    let extension = path.extension().unwrap_or_default().to_str()?;
+    let text = str::from_utf8(content).ok()?;
+    (CONFIGURATIONS.contains(&extension) && !text.starts_with("#!")).then_some(text)
+}
