@@ -125,11 +125,30 @@ impl SequentialSpec for AppendString<'_> {
     /// starts with it.
     fn relevant(&self, core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
         let texts: FxHashSet<&str> = core.iter().filter_map(|call| text_got(call)).collect();
+        // One pass for each short length is faster than a search for each of thousands of appends.
+        const SHORT: std::ops::RangeInclusive<usize> = 1..=32;
+        let appended = free.iter().filter_map(|call| match &call.input {
+            Op::Append(more) if SHORT.contains(&more.len()) => Some(more.as_bytes()),
+            Op::Get | Op::Put(_) | Op::Append(_) => None,
+        });
+        let mut missing = FxHashSet::from_iter(appended);
+        for length in FxHashSet::from_iter(missing.iter().map(|more| more.len())) {
+            for piece in texts.iter().flat_map(|text| text.as_bytes().windows(length)) {
+                missing.remove(piece);
+            }
+        }
         positions(free, |call| match &call.input {
             Op::Get => false,
             Op::Put(start) => texts.iter().any(|text| text.starts_with(&**start)),
+            Op::Append(more) if SHORT.contains(&more.len()) => !missing.contains(more.as_bytes()),
             Op::Append(more) => texts.iter().any(|text| text.contains(&**more)),
         })
+    }
+
+    fn around(&self, core: &[&CallOf<Self>], free: Vec<CallOf<Self>>) -> Vec<CallOf<Self>> {
+        let relevant = self.relevant(core, &Vec::from_iter(&free));
+        let free = Vec::from_iter(relevant.into_iter().map(|index| free[index].clone()));
+        decomposition::merge_appends(core, &free).unwrap_or(free)
     }
 
     fn show_input(&self, input: &Op) -> String {

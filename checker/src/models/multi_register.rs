@@ -184,6 +184,21 @@ fn reads(call: &Call<Op, Response>) -> SmallVec<[(u32, Value); 4]> {
     read
 }
 
+/// The calls on one register without the reads that may have returned its initial value, which then does not matter.
+fn without_early_reads(
+    mut calls: Vec<Call<register::Op, register::Response>>,
+) -> Vec<Call<register::Op, register::Response>> {
+    let updates = calls.iter().filter(|call| call.input != register::Op::Read);
+    let overwritten = updates.map(|call| call.complete).min().unwrap_or(history::NEVER);
+    calls.retain(|call| call.invoke > overwritten || call.input != register::Op::Read);
+    for call in calls.iter_mut().filter(|call| call.invoke < overwritten) {
+        if let register::Op::Cas(_, new) = call.input {
+            call.input = register::Op::Write(new);
+        }
+    }
+    calls
+}
+
 /// The registers and values that a transaction writes, in order.
 fn writes(steps: &[RegisterStep]) -> impl Iterator<Item = (u32, Value)> {
     steps.iter().filter_map(|step| match *step {
@@ -249,8 +264,13 @@ impl<'h> Object<'h> for MultiRegister<'h> {
 
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
         let known = self.with_known_initials(calls);
-        for (calls, initial) in known.registers_alone(calls).iter().zip(&known.initial) {
-            if let Some(table) = initial.and_then(|initial| OpTable::new(calls, initial))
+        for (calls, initial) in known.registers_alone(calls).into_iter().zip(&known.initial) {
+            let calls = if initial.is_some() {
+                calls
+            } else {
+                without_early_reads(calls)
+            };
+            if let Some(table) = OpTable::new(&calls, initial.unwrap_or(Value::NULL))
                 && let Some((_, SearchResult::Illegal { suspects })) =
                     register::judge(&table, budget, &|_, _| None)
             {

@@ -8,6 +8,7 @@ use crate::models::register::zones;
 use crate::objects::stop::Stop;
 use crate::{Budget, CallOf};
 use rustc_hash::{FxHashMap, FxHashSet};
+use std::collections::BTreeSet;
 
 /// Finds a legal order. Stops at an ambiguous text, or at calls that contradict each other.
 ///
@@ -76,6 +77,49 @@ pub fn decide(calls: &[CallOf<AppendString>], budget: &Budget) -> Result<Vec<u32
         }
         other => other,
     })
+}
+
+/// The `free` updates, with one append for each run of free appends that all texts of the core have as a whole or not at
+/// all. Thousands of appends would make an explanation slow. `None` if a text is ambiguous.
+pub fn merge_appends<'h>(
+    core: &[&CallOf<AppendString<'h>>],
+    free: &[CallOf<AppendString<'h>>],
+) -> Option<Vec<CallOf<AppendString<'h>>>> {
+    let calls = Vec::from_iter(free.iter().chain(core.iter().copied()).cloned());
+    let sources = Sources::new(&calls, &mut Numbers(INITIAL + 1))?;
+    // The calls before and after each append, in all texts. `None` is the start or the end of a text.
+    let mut neighbours = vec![[BTreeSet::new(), BTreeSet::new()]; calls.len()];
+    for text in core.iter().filter_map(|call| text_got(call)) {
+        let (_, appends) = sources.derive(text).ok()?.unwrap_or_default();
+        let at = |position: usize| appends.get(position).map(|index| *index as usize);
+        for (position, append) in appends.iter().enumerate() {
+            neighbours[*append as usize][0].insert(position.checked_sub(1).and_then(at));
+            neighbours[*append as usize][1].insert(at(position + 1));
+        }
+    }
+    let only = |index: usize, side: usize| {
+        let all = &neighbours[index][side];
+        (*all.first()?).filter(|other| all.len() == 1 && *other < free.len())
+    };
+    let linked =
+        |index: usize, side: usize| only(index, side).filter(|other| only(*other, 1 - side).is_some());
+    let appended = |index: usize| match &free[index].input {
+        Op::Append(more) => &**more,
+        Op::Get | Op::Put(_) => "",
+    };
+    let merged = (0..free.len())
+        .filter(|index| linked(*index, 0).is_none())
+        .filter_map(|first| {
+            let mut call = free[first].clone();
+            if matches!(call.input, Op::Append(_)) {
+                // An append that no text has is only a part of another append.
+                neighbours[first][0].first()?;
+                let run = std::iter::successors(Some(first), |index| linked(*index, 1));
+                call.input = Op::Append(String::from_iter(run.map(appended)).into());
+            }
+            Some(call)
+        });
+    Some(merged.collect())
 }
 
 /// Allocates value numbers.

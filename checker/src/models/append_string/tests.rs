@@ -103,3 +103,23 @@ fn a_non_string_argument_is_rejected() {
         "{problem}"
     );
 }
+
+#[test]
+fn a_lost_append_among_thousands_has_a_verified_counterexample() {
+    let quoted = Vec::from_iter((0..2000).map(|number| format!("\"{number},\"")));
+    let text = String::from_iter((0..2000).filter(|it| *it != 77).map(|it| format!("{it},")));
+    let mut lines = Vec::new();
+    for more in &quoted {
+        lines.extend([event(1, "invoke", "append", more), event(1, "ok", "append", more)]);
+    }
+    lines.extend([
+        event(1, "invoke", "get", "null"),
+        event(1, "ok", "get", &format!("\"{text}\"")),
+    ]);
+    let analysis = analysis(&Vec::from_iter(lines.iter().map(String::as_str)));
+    let violation = &analysis.violations[0];
+    assert!(
+        violation.sentence.contains("\"77,\"") && violation.shrink.verified,
+        "{violation:?}"
+    );
+}

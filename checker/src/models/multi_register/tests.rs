@@ -156,3 +156,15 @@ fn the_writes_to_another_store_do_not_change_an_explanation() {
     let analysis = check(&history, Model::MultiRegister).unwrap();
     assert_eq!(analysis.violations[0].code, "multi-register.going-back");
 }
+
+#[test]
+fn a_stale_read_needs_no_search_if_the_initial_value_is_unknown() {
+    let write = r#"[["write","x",2]]"#;
+    let analysis = analysis(&[
+        WRITE,
+        (write, write),
+        (r#"[["read","x",null]]"#, r#"[["read","x",1]]"#),
+    ]);
+    assert_eq!(analysis.verdict, Verdict::Invalid);
+    assert_eq!(analysis.stats.algorithm, "registers one by one");
+}

@@ -124,6 +124,8 @@ struct Scan<'a, 'h> {
     steps: usize,
     event: u32,
     placed: usize,
+    /// The elements that could not change as the completing call needs it.
+    blocked: Vec<u32>,
 }
 
 impl<'a, 'h> Scan<'a, 'h> {
@@ -151,6 +153,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             steps: 0,
             event: 0,
             placed: 0,
+            blocked: Vec::new(),
         }
     }
 
@@ -177,7 +180,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             self.event = complete;
             self.finish(end)?;
             if self.configurations.is_empty() {
-                let suspects = indices(self.calls, |call| call.invoke < complete);
+                let suspects = self.suspects(&self.calls[end as usize]);
                 return Ok(SearchResult::Illegal { suspects });
             }
             self.placed += 1;
@@ -188,6 +191,23 @@ impl<'a, 'h> Scan<'a, 'h> {
         order.sort_by_key(|(_, time)| *time);
         Ok(SearchResult::Legal {
             order: order.into_iter().map(|(call, _)| call).collect(),
+        })
+    }
+
+    /// The calls that probably contradict a call that cannot take effect: the calls on the blocked elements, and the reads
+    /// from the last one before that call. Thousands of other updates would exhaust the budget for shrinking.
+    fn suspects(&mut self, failed: &SetCall) -> Vec<u32> {
+        self.blocked.sort_unstable();
+        let reads = self.calls.iter().filter(|call| context::set_of(call).is_some());
+        let earlier = reads.filter(|read| read.precedes(failed)).map(|read| read.invoke);
+        let since = earlier.max().unwrap_or(0);
+        let is_suspect = |call: &SetCall| match context::element(call) {
+            Some(element) => self.blocked.binary_search(&element).is_ok(),
+            None => call.is_required() && call.complete >= since,
+        };
+        indices(self.calls, |call| {
+            call.invoke < failed.complete
+                && (call.number == failed.number || self.blocked.is_empty() || is_suspect(call))
         })
     }
 
@@ -276,6 +296,7 @@ impl<'a, 'h> Scan<'a, 'h> {
         let mut next: Vec<Configuration> = Vec::new();
         let mut unfinished: Vec<(Configuration, Vec<Task>)> = Vec::new();
         let mut processed = 0;
+        self.blocked.clear();
         let first = self.configurations.first();
         self.elements = first.map_or(0, |configuration| {
             configuration.members.len() + configuration.pending.len()
@@ -365,6 +386,7 @@ impl<'a, 'h> Scan<'a, 'h> {
                             Some(Some(other)) => unfinished.push((other, tasks.clone())),
                             Some(None) => {}
                             None => {
+                                self.blocked.push(element);
                                 self.trail.release(configuration.by);
                                 return None;
                             }

@@ -300,3 +300,35 @@ fn soak_the_memory_limit_holds_while_many_pending_calls_are_tried() {
     let peak = budget.peak_bytes();
     assert!(peak < MEMORY_BYTES * 5 / 4, "{peak}");
 }
+
+#[test]
+fn a_lost_element_is_named_among_thousands_of_adds() {
+    let event = |process: u32, kind: &str, f: &str, value: &str| {
+        format!("{{\"process\":{process},\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n")
+    };
+    let mut lines = String::new();
+    for element in 0..3000 {
+        let (outcome, value) = (
+            if element % 100 == 0 { "info" } else { "ok" },
+            element.to_string(),
+        );
+        lines += &(event(element, "invoke", "add", &value) + &event(element, outcome, "add", &value));
+    }
+    let all = format!("{:?}", Vec::from_iter((0..3000).filter(|element| *element != 77)));
+    lines += &(event(1, "invoke", "read", "null") + &event(1, "ok", "read", &all));
+    let history = history::read_bytes(lines.as_bytes()).unwrap();
+    for model in [SET, Model::EventualSet] {
+        let analysis = model.check(&history, &Settings::default()).unwrap();
+        let violation = &analysis.violations[0];
+        assert!(
+            violation.sentence.contains("add of 77 "),
+            "{}",
+            violation.sentence
+        );
+        assert!(
+            violation.core.len() == 2 && violation.shrink.checks < 10,
+            "{:?}",
+            violation.shrink
+        );
+    }
+}
