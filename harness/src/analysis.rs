@@ -40,6 +40,8 @@ pub struct RunAnalysis {
     pub directory: Option<String>,
     /// The remarks about how the file was read. The results have them too.
     pub reading_remarks: Vec<String>,
+    /// Whether the file is the log of a decree.
+    pub is_log: bool,
     history: History,
     analysis: Analysis,
     coverage: Coverage,

@@ -2,7 +2,7 @@
 
 use crate::{Coverage, Rule, list, table};
 use checker::{Capability, Model};
-use history::functions::{self, Effect};
+use history::functions::{self, Effect, Returns};
 use history::text::{listed, visible};
 use history::{History, Operation, Outcome};
 
@@ -41,17 +41,47 @@ pub fn every_function_worked(history: &History, coverage: &Coverage) -> Rule {
 }
 
 /// Fails if no operation succeeded, because any verdict would then be vacuous. A failed compare-and-set may not
-/// have reached the data.
+/// have reached the data. The file of another tool also needs a success that is more than an acknowledgement.
 pub fn nothing_answered(history: &History) -> Option<Rule> {
+    let mut successes = history
+        .operations
+        .iter()
+        .filter(|it| it.outcome == Outcome::Ok)
+        .peekable();
+    let has_success = successes.peek().is_some();
+    let checks_all = history.header.is_some() || !history.subscriptions.is_empty() || history.has_own_model();
     let value = if history.operations.is_empty() {
         "there are no operations to check"
-    } else {
+    } else if !has_success {
         "no operation succeeded"
+    } else if checks_all || successes.any(|it| has_checked_result(history, it)) {
+        return None;
+    } else {
+        "only updates succeeded, and no result shows their effect"
     };
-    let has_success = history.operations.iter().any(|it| it.outcome == Outcome::Ok);
-    (!has_success).then(|| {
-        Rule::new(table::SOMETHING_JUDGED, false, value).suspecting_system_if(!history.operations.is_empty())
-    })
+    Some(
+        Rule::new(table::SOMETHING_JUDGED, false, value)
+            .suspecting_system_if(!has_success && !history.operations.is_empty()),
+    )
+}
+
+/// Whether a successful operation could contradict a built-in model.
+fn has_checked_result(history: &History, operation: &Operation) -> bool {
+    let Some(function) = functions::find(history.function_name(operation)) else {
+        return true;
+    };
+    let (values, output) = (&history.values, operation.output);
+    match (function.effect, function.returns) {
+        (Effect::Steps, _) if function.name == "txn" => history::transaction::steps(values, output)
+            .flatten()
+            .any(|step| step.is_read()),
+        (Effect::Update, Returns::Nothing) => !values.to_json(output)["version"].is_null(),
+        (Effect::Update, Returns::Argument) => !output.is_null() && output != operation.input,
+        (Effect::Update, Returns::Optional) if ["inc", "dec", "transfer"].contains(&function.name) => {
+            function.name != "transfer" && !output.is_null()
+        }
+        _ => true,
+    }
 }
 
 pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {

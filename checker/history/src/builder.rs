@@ -17,6 +17,7 @@ pub use log::Log;
 use crate::error::{Problem, ReadError, printable};
 use crate::fields::mapping::{Mapping, map_option};
 use crate::fields::unused::UnusedFields;
+use crate::meaning::readings::Doubts;
 use crate::time::Clock;
 use crate::{Cause, EventType, History, NEVER, Operation, Outcome, Value, functions};
 use processes::{FREE, Processes, RETIRED, UNSEEN};
@@ -67,6 +68,7 @@ impl EventRef<'_> {
 pub struct Parsed {
     pub history: History,
     pub unused: UnusedFields,
+    pub doubts: Doubts,
     /// Whether the reader or the file has decided if values are `[key value]` pairs.
     pub has_split_pairs: bool,
     /// Whether the values were converted from EDN.
@@ -300,6 +302,13 @@ impl Builder {
         self.next_event().map(drop)
     }
 
+    /// The function of the operation that a process has open.
+    pub fn invoked_function(&self, process: u64) -> Option<&str> {
+        let state = self.processes.get(u32::try_from(process).ok()?);
+        let operation = self.history.operations.get(state as usize)?;
+        Some(self.history.function_name(operation))
+    }
+
     /// Checks that a completion has the same key as its invocation.
     pub fn check_key(&self, process: u64, key: Value) -> Result<(), Problem> {
         let state = u32::try_from(process).map_or(FREE, |process| self.processes.get(process));
@@ -465,6 +474,7 @@ impl Builder {
             has_records: false,
             has_informal_times: self.clock.is_informal(),
             log: None,
+            doubts: Doubts::default(),
             history: self.history,
             unused: self.unused,
         })

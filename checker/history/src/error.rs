@@ -1,5 +1,9 @@
 //! Errors in history files, with excerpts that are safe on a terminal.
 
+/// How to read text. The end of a sentence.
+pub(crate) const PATTERN_ADVICE: &str = "pass --pattern REGEX for each kind of line, whose named groups are the fields, \
+                                         as in --pattern 'proposes (?<proposed>\\S+)' --pattern 'learned (?<decided>\\S+)'";
+
 /// Why a history could not be read. The message names the line and suggests a fix.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
@@ -62,7 +66,8 @@ impl Problem {
 
     /// Adds the option for a line that is not an event, but may be another line of a log.
     pub fn with_skip_advice(mut self) -> Problem {
-        self.text += "; pass --skip-other-lines to skip such lines";
+        self.text +=
+            "; pass --skip-other-lines to skip such lines, or --pattern REGEX to read the file as plain text";
         self
     }
 

@@ -7,7 +7,7 @@
 pub mod jepsen;
 mod notes;
 pub mod rows;
-mod skipped;
+pub mod skipped;
 mod subscriptions;
 
 use crate::builder::{Builder, Change, EventRef};
@@ -64,7 +64,7 @@ impl Decoder {
         if line.iter().all(u8::is_ascii_whitespace) {
             return Ok(None);
         }
-        let text = std::str::from_utf8(line).map_err(|_| Problem::syntax(line, "is not UTF-8"));
+        let text = std::str::from_utf8(line).map_err(|_| Problem::syntax(line, crate::syntax::NOT_UTF8));
         match text.and_then(|text| json::object(text).map_err(|error| malformed(line, 0, &error))) {
             Ok(members) => self.object(members, line, is_first),
             Err(problem) if self.has_header() || line.trim_ascii_start().starts_with(b"{") => Err(problem),
@@ -133,8 +133,13 @@ impl Decoder {
                 format!("unknown type `{}`; {advice}", printable(&name)),
             )
         })?;
-        let f = function(fields)?;
         let process = self.process(process)?;
+        // A completion need not repeat its function.
+        let invoked = |_: &_| kind != EventType::Invoke && fields.non_null(Role::Function).is_none();
+        let f = match self.builder.invoked_function(process).filter(invoked) {
+            Some(f) => Cow::Owned(f.to_owned()),
+            None => function(fields)?,
+        };
         let change = self.operation(process, kind, &f, fields)?;
         if change.is_some() && fields.others().len() > 0 && !self.has_header() {
             let line = Line {

@@ -6,7 +6,8 @@
 
 mod source;
 
-pub use crate::fields::outcomes::is_applied;
+pub use crate::fields::mapping::map_option;
+pub use crate::fields::outcomes::{is_applied, is_interruption};
 pub use crate::meaning::readings::Reading;
 pub use crate::meaning::types::Types;
 pub use crate::order::{Order, sorted_by_time};
@@ -57,7 +58,7 @@ impl Imported {
     }
 }
 
-/// The readings of a file in which unused fields are the key, the client or the outcome.
+/// The readings of a file in which lines or fields have other meanings.
 #[derive(Debug, Default)]
 pub struct Alternatives {
     candidates: Candidates,
@@ -93,7 +94,7 @@ impl Alternatives {
             .operations
             .iter()
             .any(|it| it.outcome == Outcome::Ok);
-        if reading.client().is_some_and(is_no_client) || !has_success {
+        if reading.client().is_some_and(is_no_client) || !has_success && !import.mapping.is_for_log {
             return None;
         }
         import.finish(parsed, None).ok()
@@ -133,7 +134,7 @@ impl Import {
         let pairs = self.pairs(&history, parsed.has_split_pairs, parsed.is_edn);
         let pairs = pairs.map_err(|error| history.setup.lines.correct(error))?;
         let may_have_pairs = pairs == Pairs::Possible;
-        let mut candidates = Candidates::new(&unused, &history, &self.mapping, may_have_pairs);
+        let mut candidates = Candidates::new(&unused, parsed.doubts, &history, &self.mapping, may_have_pairs);
         if self.is_for_decree && !parsed.has_records && !self.mapping.is_for_log && source.is_some() {
             candidates.add_event_index(&history);
         }

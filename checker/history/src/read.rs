@@ -23,6 +23,7 @@ pub(crate) mod options;
 mod parallel;
 mod scan;
 mod table;
+mod text;
 mod whole_file;
 
 pub use crate::error::ReadError;
@@ -32,6 +33,7 @@ pub use follow::{Follow, follow_file};
 pub use options::ReadOptions;
 
 use crate::builder::Parsed;
+use crate::error::PATTERN_ADVICE;
 use crate::events::jepsen::Operations;
 use crate::fields::columns::Columns;
 use crate::syntax::chunks::{self, Chunks};
@@ -123,6 +125,8 @@ enum Shape {
     /// JSON whose beginning does not show its shape.
     WholeFile,
     Table(Table),
+    /// Lines for the user's patterns.
+    Text,
     Edn,
     Log,
 }
@@ -131,12 +135,10 @@ enum Shape {
 fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
     let head = &start[..start.len().min(chunks::CHUNK_BYTES)];
     let mut columns = Columns::new(&import.mapping);
-    let mut is_known = |name: &str| {
-        let column = columns.column(name);
-        column.role.is_some() || column.guess.is_some()
-    };
+    let mut is_known = |name: &str| columns.is_known(name);
     let format = || Format::detect(start).map_err(|problem| ReadError::at(1, problem));
     let syntax = match import.stated_syntax() {
+        _ if !import.patterns.is_empty() => return format().map(|_| Shape::Text),
         Some(syntax) => syntax,
         None if python::is_match(head) => Syntax::Json,
         None => {
@@ -144,13 +146,15 @@ fn detect(start: &[u8], import: &Import) -> Result<Shape, ReadError> {
             if let Some(table) = Table::detect(head, format == Format::JsonLines, &mut is_known) {
                 return Ok(Shape::Table(table));
             }
-            // The log of a decree may have as few as two columns.
-            if import.mapping.is_for_log && format == Format::JsonLines && !head.contains(&b'{') {
-                return Ok(Shape::Table(Table::assume(head, is_known)));
-            }
             // A log line such as `[INFO] started` begins like EDN.
             if format == Format::Edn && json_objects::is_log(head) {
                 return Ok(Shape::JsonRows);
+            }
+            if text::is_match(head, format) && !(import.skips_other_lines && format == Format::JsonLines) {
+                let problem = format!(
+                    "the file seems to be plain text; {PATTERN_ADVICE}. Otherwise pass --input-format"
+                );
+                return Err(ReadError::at(1, problem));
             }
             format.into()
         }
@@ -193,6 +197,7 @@ impl Shape {
             Shape::JsonRows => Box::new(JsonObjects::new(import, false)),
             Shape::WholeFile => Box::new(whole_file::WholeFile(import)),
             Shape::Table(table) => Box::new(table::TableReader(table, import)),
+            Shape::Text => Box::new(text::Text(import)),
             Shape::Edn => Box::new(edn::Edn::new(operations())),
             Shape::Log => Box::new(log::Log::new(operations(), head)),
         }

@@ -10,6 +10,18 @@ pub mod json;
 pub mod log;
 pub mod python;
 
+/// # Errors
+/// When the file has another encoding.
+pub fn utf8(bytes: &[u8]) -> Result<&str, crate::ReadError> {
+    std::str::from_utf8(bytes).map_err(|error| {
+        let line = 1 + memchr::memchr_iter(b'\n', &bytes[..error.valid_up_to()]).count();
+        crate::ReadError::at(line, NOT_UTF8)
+    })
+}
+
+pub const NOT_UTF8: &str =
+    "is not UTF-8; convert the file first, for example with `iconv -f latin1 -t utf-8`";
+
 /// The syntax of a history file. Unlike [`Format`], this type gets a variant for every new format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Syntax {

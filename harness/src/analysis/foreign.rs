@@ -5,6 +5,7 @@ use super::{
     recorded_model, verdict,
 };
 use crate::model_program;
+use crate::plan::config::NamedModel;
 use anyhow::{Result, bail};
 use checker::{Model, Watch};
 use evidence::{Strictness, Writer};
@@ -80,6 +81,12 @@ fn check_foreign(
     watch: &Watch,
 ) -> Result<RunAnalysis> {
     let check_reading = |mut imported: Imported, settings: &CheckSettings, watch: &Watch| {
+        // A log without proposals has only reads, which fit every model.
+        let decree = imported.is_log.then(|| NamedModel::new(Model::Decree));
+        let settings = &CheckSettings {
+            model: settings.model.or(decree),
+            ..settings.clone()
+        };
         maelstrom_polls::complete(path, &mut imported);
         decrees::interpret(path, &mut imported, settings)?;
         if let Some(key) = key {
@@ -89,9 +96,8 @@ fn check_foreign(
             // As in Jepsen, unless its test has `:negative-balances? true`.
             imported.history.promises.overdraft = Some(false);
         }
-        let is_log = imported.is_log;
         let mut run = verdict::check(imported, None, settings, Writer::Gone, watch)?;
-        if is_log {
+        if run.is_log {
             decrees::describe_log(&mut run);
         }
         Ok(run)

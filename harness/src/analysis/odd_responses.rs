@@ -2,11 +2,14 @@
 //! its outcome counts as unknown, and a single malformed response does not prevent checking the rest.
 //!
 //! In files from other tools, many malformed responses more likely mean that the file was misread, which is
-//! an error. Current runs record these outcomes as unknown themselves, but runs of earlier versions did not.
+//! an error, and so is a file that is valid only without them. Current runs record these outcomes as unknown
+//! themselves, but runs of earlier versions did not.
 
 use checker::{MalformedResponse, Model, Settings};
-use history::{History, SourceLines};
+use history::import::{is_interruption, map_option};
+use history::{History, Operation, SourceLines};
 use results::text::count;
+use std::collections::BTreeSet;
 
 /// Maximum number of line numbers in a remark.
 const LINES_MAX: usize = 5;
@@ -46,6 +49,29 @@ pub fn mark_unknown(
         "{} {responses} not fit the model, so {outcomes} as unknown ({of_lines} {}{more}): {problem}.",
         count(odd.len()),
         named.join(", "),
+    ))
+}
+
+/// The error for a file of another tool that is valid only because `after` lacks some results of `before`.
+pub fn refusal(before: &[Operation], after: &History, lines: &SourceLines) -> Option<String> {
+    let pairs = before.iter().zip(&after.operations);
+    let dropped = pairs.filter(|(before, after)| before.outcome != after.outcome);
+    let mut dropped = dropped
+        .filter(|(it, _)| !is_interruption(&after.values.json(it.output)))
+        .peekable();
+    let line = lines.line(
+        after,
+        dropped.peek().filter(|_| after.header.is_none())?.0.complete,
+    );
+    let options = BTreeSet::from_iter(dropped.map(|(it, _)| {
+        let result = after.values.to_json(it.output);
+        let result = result.as_str().map_or_else(|| result.to_string(), str::to_owned);
+        map_option(&format!("{}.result:{result}", after.function_name(it)), "info")
+    }));
+    Some(format!(
+        "line {line}: the result is impossible for the model, which is a bug if the system has returned it as data; pass \
+         {} if it reports an error: the history is then valid",
+        Vec::from_iter(options.into_iter().take(LINES_MAX)).join(" ")
     ))
 }
 

@@ -1,6 +1,6 @@
-//! Refuses a file whose verdict depends on the meaning of a field that the check did not use.
+//! Refuses a file whose verdict depends on a choice of the reader: a dropped line, a competing field or an unused field.
 //!
-//! `history::Alternatives` decides which fields could be the key, the client or the outcome. Read next: `counterexample`
+//! `history::Alternatives` has the other readings. Read next: `counterexample`
 //! for a file that is invalid in several readings.
 
 mod counterexample;
@@ -9,6 +9,7 @@ use super::{CheckSettings, RunAnalysis};
 use anyhow::{Result, bail};
 use checker::{ShrinkBudget, Verdict};
 use history::{Alternatives, Imported, ReadError, Reading};
+use results::Outcome;
 use std::collections::BTreeSet;
 use std::time::Instant;
 
@@ -63,6 +64,9 @@ pub fn compare(
         }
         match check_reading(&reading, ShrinkBudget::Nothing) {
             Some(Ok(other)) => match other.analysis.verdict {
+                Verdict::Valid if !is_valid && other.results.verdict != Outcome::Valid => {
+                    contradicting.push((reading, "nothing is left to check"));
+                }
                 verdict if verdict == opposite => contradicting.push((reading, outcome)),
                 Verdict::Unknown => drop(undecided.get_or_insert(reading)),
                 Verdict::Invalid
@@ -91,7 +95,7 @@ pub fn compare(
     let (mut run, remark) = counterexample::choose(first, explained.collect(), time_left());
     let undecided = undecided.map(|reading| {
         format!(
-            "Not all meanings of the unused fields were checked within the limits; pass {} if {}.",
+            "Not all readings of the file were checked within the limits; pass {} if {}.",
             reading.options(),
             reading.assumption()
         )
@@ -116,15 +120,8 @@ fn refusal(readings: &[(Reading, &str)], is_valid: bool) -> String {
         .iter()
         .flat_map(|(it, _)| it.ignoring_options())
         .collect();
-    let subject = if ignoring.iter().any(|it| !it.starts_with("--map")) {
-        "the pairs in the values"
-    } else if ignoring.iter().any(|it| it.contains("=skip")) {
-        "some lines"
-    } else {
-        "an unused field"
-    };
     format!(
-        "the verdict depends on the meaning of {subject}; choose a reading:{}\n  {}  to ignore that: the history is {}",
+        "the verdict depends on the meaning of some lines or fields; choose a reading:{}\n  {}  otherwise: the history is {}",
         String::from_iter(readings.iter().map(choice)),
         Vec::from_iter(ignoring).join(" "),
         if is_valid { "valid" } else { "invalid" }

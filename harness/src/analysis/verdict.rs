@@ -39,10 +39,18 @@ pub fn check(
 
     let mut analysis = model.diagnose(&history, &settings, watch);
     if analysis.is_err()
+        && let recorded = history.operations.clone()
         && let Some(remark) = odd_responses::mark_unknown(&mut history, &lines, model, &settings)
     {
         remarks.push(remark);
         analysis = model.diagnose(&history, &settings, watch);
+        if analysis
+            .as_ref()
+            .is_ok_and(|(it, _)| it.verdict == Verdict::Valid)
+            && let Some(refusal) = odd_responses::refusal(&recorded, &history, &lines)
+        {
+            bail!(refusal);
+        }
     }
     let (mut analysis, diagnoses) = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
     remarks.extend(review(&history, model, &analysis, &settings)?);
@@ -76,6 +84,7 @@ pub fn check(
         info,
         directory: None,
         reading_remarks,
+        is_log: imported.is_log,
         history,
         analysis,
         coverage,

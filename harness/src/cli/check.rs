@@ -33,7 +33,7 @@ const NOT_WITH_STREAM: [&str; 12] = [
 #[derive(Clone, Debug, Args)]
 pub struct CheckOptions {
     /// Run (latest, latest:invalid, -1, a seed, a prefix of its id, a directory), history file
-    /// (JSON Lines, EDN or log), or directory of a Jepsen or Maelstrom run. Several are checked in
+    /// (JSON, CSV, EDN or text), or directory of a Jepsen or Maelstrom run. Several are checked in
     /// parallel, with one line for each
     #[arg(
         default_value = "latest",
@@ -41,6 +41,11 @@ pub struct CheckOptions {
         value_name = "RUN|FILE"
     )]
     pub what: Vec<String>,
+
+    /// Whether several files are one history, such as the logs of the nodes of one run [default: no, but an error if
+    /// that choice changes the verdict of logs]
+    #[arg(long, value_name = "HOW")]
+    pub join: Option<Join>,
 
     /// Check a single object, named as in the report, without evidence rules. The verdict is
     /// printed but not saved
@@ -54,7 +59,7 @@ pub struct CheckOptions {
 
     /// Check decrees while reading the file, for histories larger than memory, without evidence
     /// rules. After a violation, the file is read again for the proof
-    #[arg(long, conflicts_with_all = NOT_WITH_STREAM, conflicts_with_all = ["skip_other_lines", "reads_may_lag"])]
+    #[arg(long, conflicts_with_all = NOT_WITH_STREAM, conflicts_with_all = ["skip_other_lines", "pattern", "join", "reads_may_lag"])]
     pub stream: bool,
 
     /// The model, the guarantees of the system, and the limits.
@@ -72,6 +77,21 @@ pub struct CheckOptions {
     /// Output format
     #[arg(long, default_value = "human", value_name = "KIND")]
     pub format: Format,
+}
+
+/// The values of `--join`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Join {
+    /// Check the files together
+    Yes,
+    /// Check each file separately
+    No,
+}
+
+impl CheckOptions {
+    pub fn joins_files(&self) -> bool {
+        self.join == Some(Join::Yes)
+    }
 }
 
 /// The flags for the model, the promises and the limits of a check.

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, anyhow};
 use clap::{Args, ValueEnum};
+use regex::Regex;
 
 /// How to read a history file of another tool.
 #[derive(Clone, Debug, Args)]
@@ -23,6 +24,12 @@ pub struct InputOptions {
     #[arg(long, value_name = "THEIRS=OURS", value_parser = parse_pair)]
     pub map: Vec<(String, String)>,
 
+    /// Read the file as plain text. Each match of this regular expression is a row, and its named groups are the
+    /// fields: 'learned (?<decided>\S+)', 'proposes (?<proposed>\S+)'. Other lines are counted; repeatable
+    #[arg(long, value_name = "REGEX", value_parser = parse_pattern, allow_hyphen_values = true)]
+    #[arg(conflicts_with = "input_format")]
+    pub pattern: Vec<Regex>,
+
     /// Skip and count the lines of JSON or CSV that are not events, such as log messages
     #[arg(long)]
     pub skip_other_lines: bool,
@@ -41,14 +48,25 @@ pub struct InputOptions {
 }
 
 fn parse_pair(text: &str) -> Result<(String, String)> {
-    // The content in `FIELD:CONTENT=OUTCOME` may have an equals sign.
-    let outcome = text.rsplit_once('=');
-    let outcome =
-        outcome.filter(|(theirs, ours)| theirs.contains(':') && ["ok", "fail", "info"].contains(ours));
+    // The content in `FIELD:CONTENT=OUTCOME`, and the kind of a line, may have an equals sign.
+    let outcome = text.rsplit_once('=').filter(|(theirs, ours)| match *ours {
+        "ok" | "fail" | "info" => theirs.contains(':'),
+        ours => ["skip", "decide", "propose"].contains(&ours),
+    });
     match outcome.or(text.split_once('=')) {
         Some((theirs, ours)) if !theirs.is_empty() && !ours.is_empty() => Ok((theirs.into(), ours.into())),
         _ => Err(anyhow!("expected THEIRS=OURS, such as write-set=add")),
     }
+}
+
+fn parse_pattern(text: &str) -> Result<Regex> {
+    let pattern = Regex::new(text)?;
+    let has_fields = pattern.capture_names().flatten().next().is_some();
+    anyhow::ensure!(
+        has_fields,
+        r"expected a named group for each field, such as (?<decided>\S+)"
+    );
+    Ok(pattern)
 }
 
 /// The values of `--coerce`.
@@ -106,6 +124,7 @@ impl InputOptions {
             InputFormat::Edn => Some(history::Syntax::Edn),
             InputFormat::JepsenLog => Some(history::Syntax::JepsenLog),
         };
+        import.patterns.clone_from(&self.pattern);
         import.skips_other_lines = self.skip_other_lines;
         import.reads_may_lag = self.reads_may_lag;
         import.options.independent = match self.independent {

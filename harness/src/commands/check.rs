@@ -1,8 +1,9 @@
 //! `harness check`: checks the history of a stored run or a file, or a single object of it.
 //!
-//! Read next: `several` for more than one history, `stream` for `--stream`, `crate::analysis` for the
+//! Read next: `several` for more than one history, `joined` for `--join`, `stream` for `--stream`, `crate::analysis` for the
 //! check itself.
 
+mod joined;
 mod several;
 mod stream;
 
@@ -27,9 +28,10 @@ use std::time::{Duration, Instant};
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
-    let [what] = options.what.as_slice() else {
-        return Ok(several::check(options, is_quiet));
-    };
+    let (what, is_joined) = (&options.what[0], options.what.len() > 1);
+    if is_joined && !options.joins_files() {
+        return several::check(options, is_quiet);
+    }
     if options.stream
         && let Some(code) = stream::check(options, what, is_quiet)?
     {
@@ -44,13 +46,19 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
         line.iter().for_each(|line| eprintln!("{line}"));
     };
     let analysis = with_heartbeat(PROGRESS_INTERVAL, print_progress, || {
-        events.with_check_progress(&watch, || analyse(options, what, &watch))
+        events.with_check_progress(&watch, || {
+            if is_joined {
+                joined::check(options, &watch)
+            } else {
+                analyse(options, what, &watch)
+            }
+        })
     })?;
     let (results, directory) = (&analysis.results, analysis.directory.as_deref());
     events.emit_check_results(results);
     events.finish(results, directory);
     ci::publish(&[(results, directory)], None, None);
-    let is_file = directory.is_none() && results.run.is_none();
+    let is_file = !is_joined && directory.is_none() && results.run.is_none();
     let typed = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
     let report = (is_file && results.verdict == Outcome::Invalid).then(|| report_arguments(typed.skip(1)));
     Ok(print_results_of_command(results, directory, options.format, report.as_deref()).into())

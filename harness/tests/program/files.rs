@@ -19,6 +19,8 @@ mod foreign_files;
 mod imports;
 mod losses;
 mod maelstrom_stores;
+mod plain_text;
+mod readings;
 mod recorded;
 mod records;
 mod redaction;

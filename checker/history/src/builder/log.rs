@@ -1,6 +1,7 @@
 //! The rows that a reader keeps in case the file is the log of a decree. `events::rows::log` collects and translates them.
 
 use crate::error::ReadError;
+use crate::events::skipped::Skipped;
 use crate::fields::row::Row;
 
 /// The rows of a file that may be a log.
@@ -12,4 +13,6 @@ pub struct Log {
     pub has_calls: bool,
     /// The error for a line that is no row.
     pub first_other_line: Option<ReadError>,
+    /// The lines that are no rows.
+    pub skipped: Skipped,
 }

@@ -95,7 +95,7 @@ impl Operations {
             return self.builder.skip_event().map(|()| None);
         };
         if self.builder.mapping.skips(&event.f) {
-            self.skipped.add(line);
+            self.skipped.add(line, b"");
             return self.builder.skip_event().map(|()| None);
         }
         // An event without a timestamp inherits the timestamp of the previous event.
@@ -207,7 +207,8 @@ impl Operations {
         let mut parsed = self.builder.finish()?;
         (parsed.has_split_pairs, parsed.is_edn) = (self.keys.is_decided(), true);
         drain::expand(&mut parsed.history);
-        parsed.history.remarks.extend(self.skipped.remark());
+        let skipped = (self.skipped.count > 0).then(|| format!("Read as events; {}.", self.skipped.clause()));
+        parsed.history.remarks.extend(skipped);
         Ok(parsed)
     }
 }

@@ -18,15 +18,16 @@ use super::skipped::Skipped;
 use super::{Decoder, notes};
 use crate::builder::Log;
 use crate::builder::{Builder, Parsed};
-use crate::error::{Problem, ReadError};
+use crate::error::{Problem, ReadError, printable};
 use crate::fields::columns::Columns;
-use crate::fields::row::Row;
+use crate::fields::row::{Column, Row};
 use crate::fields::vocabulary::Role;
 use crate::syntax::json::Members;
 use crate::{Mapping, TornTail};
 use events::Events;
 use layout::Layout;
 use records::Records;
+use std::rc::Rc;
 use times::Notation;
 
 /// Whether an object is the header of a harness run.
@@ -45,7 +46,9 @@ pub struct Rows<'m> {
     events: Events,
     records: Records,
     pub decoder: Decoder,
-    skipped: Skipped,
+    pub skipped: Skipped,
+    /// The fields that got a role in some row.
+    used: Vec<(Role, Rc<Column>)>,
     /// The error for a file that consists of other lines only.
     first_other_line: Option<ReadError>,
     /// Collects all rows, if the file is read as the log of a decree.
@@ -63,6 +66,7 @@ impl<'m> Rows<'m> {
             records: Records::default(),
             decoder: Decoder::new(Builder::new(0, mapping)),
             skipped: Skipped::default(),
+            used: Vec::new(),
             first_other_line: None,
             log: mapping.is_for_log.then(Log::default),
         }
@@ -98,7 +102,7 @@ impl<'m> Rows<'m> {
         *index = Some(index.map_or(0, |last| last.saturating_add(1)));
         let is_skipped = |role| row.text(role).is_some_and(|name| mapping.skips(&name));
         if is_skipped(Role::Function) || is_skipped(Role::Type) {
-            self.skipped.add(line);
+            self.skipped.add(line, b"");
             return Ok(());
         }
         if mapping.is_for_decree && self.layout != Some(Layout::Events) {
@@ -121,7 +125,7 @@ impl<'m> Rows<'m> {
                 return Err(problem.at(line));
             }
             let layout = self.layout.unwrap_or(Layout::Events);
-            return self.other_line(line, || Problem::syntax(row.source, layout.mismatch(&row)));
+            return self.other_line(line, b"", || Problem::syntax(row.source, layout.mismatch(&row)));
         };
         let (columns, decoder) = (&self.columns, &mut self.decoder);
         decoder.builder.line = line;
@@ -130,11 +134,24 @@ impl<'m> Rows<'m> {
             Layout::Records => self.records.row(&mut row, columns, self.notation, decoder),
             Layout::Export => self.records.exported_row(&row, mapping, decoder),
         };
+        for field in row.fields.iter().filter(|it| !it.is_null()) {
+            if let Some(role) = field.role.filter(|role| *role != Role::Ignored)
+                && !(self.used.iter())
+                    .any(|(known, column)| *known == role && Rc::ptr_eq(column, &field.column))
+            {
+                self.used.push((role, Rc::clone(&field.column)));
+            }
+        }
         read.map_err(|problem| problem.at(line))
     }
 
-    /// Skips or refuses a line that is neither an event nor a record.
-    pub fn other_line(&mut self, line: usize, problem: impl FnOnce() -> Problem) -> Result<(), ReadError> {
+    /// Skips or refuses a line that is neither an event nor a record. `text` is for [`Skipped::add`].
+    pub fn other_line(
+        &mut self,
+        line: usize,
+        text: &[u8],
+        problem: impl FnOnce() -> Problem,
+    ) -> Result<(), ReadError> {
         if !self.skips_other_lines {
             let error = || problem().with_skip_advice().at(line);
             return match &mut self.log {
@@ -145,7 +162,7 @@ impl<'m> Rows<'m> {
                 None => Err(error()),
             };
         }
-        self.skipped.add(line);
+        self.skipped.add(line, text);
         if self.first_other_line.is_none() && self.log.is_none() {
             let problem = format!(
                 "{}; no other line is an event either. Name the fields with --map: an event needs `process`, `type` \
@@ -177,8 +194,23 @@ impl<'m> Rows<'m> {
             parsed.has_records = true;
             self.records.finish(&mut parsed, self.columns.mapping)?;
         }
-        parsed.history.remarks.extend(self.skipped.remark());
-        parsed.log = self.log.map(Box::new);
+        if let Some(mut log) = self.log {
+            log.skipped = self.skipped;
+            parsed.log = Some(Box::new(log));
+        } else if let Some(layout) = self.layout {
+            let unit = if layout == Layout::Events {
+                "events"
+            } else {
+                "whole operations"
+            };
+            let field = |(role, column): &(Role, Rc<Column>)| match role.name() {
+                name if name == column.path => format!("`{name}`"),
+                name => format!("`{}` as {name}", printable(&column.path)),
+            };
+            let fields = Vec::from_iter(self.used.iter().map(field)).join(", ");
+            let reading = format!("Read as {unit}; fields: {fields}; {}.", self.skipped.clause());
+            parsed.history.remarks.insert(0, reading);
+        }
         Ok(parsed)
     }
 }

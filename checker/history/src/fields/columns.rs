@@ -55,6 +55,12 @@ impl<'m> Columns<'m> {
         column
     }
 
+    /// Whether a name has or suggests a role.
+    pub fn is_known(&mut self, name: &str) -> bool {
+        let column = self.column(name);
+        column.role.or(column.guess).is_some()
+    }
+
     /// The row with these top-level fields. `may_have_structures` is false if inputs and outputs are known to
     /// be plain values.
     pub fn row<'a>(&mut self, fields: &Members<'a>, source: &'a [u8], may_have_structures: bool) -> Row<'a> {

@@ -30,8 +30,9 @@ const COUNTER: &str = "round seq sequence index idx";
 const NUMBER: &str = "id no num number log paxos consensus";
 /// The words in the name of a field that tells ballots, participants or messages apart within one instance.
 const LABEL: &str = "id uuid ballot bal b n pn term view epoch proposal promised accepted attempt attempts retries \
-                     votes quorum proposer acceptor learner leader role by who entity from to src dst sender receiver source port \
-                     level msg message line step tick lamport";
+                     votes quorum proposer learner leader role by who entity source port level msg message \
+                     line step tick lamport";
+const ENDPOINT: &str = "from to src dst sender receiver acceptor";
 const TIME: &str = "t time ts timestamp at clock elapsed";
 
 /// What a line of a log reports.
@@ -55,16 +56,31 @@ impl Kind {
             let is_known = |word: &String| lists.iter().any(|list| is_listed(list, word));
             words.iter().all(is_known)
         };
+        let is_failure = |word: &String| Failure::of_word(word).is_some_and(|it| it != Failure::Quorum);
+        let is_step = |word: &str| {
+            [PROTOCOL, PROPOSAL, REQUEST]
+                .iter()
+                .any(|list| is_listed(list, word))
+        };
         match words.join(" ").as_str() {
             "write" | "put" | "set" => Kind::Proposal,
             "read" | "get" => Kind::Read,
             "" if side(name) == Some(Role::Input) => Kind::Proposal,
-            _ if words.iter().any(|word| Failure::of_word(word).is_some()) => Kind::Protocol,
+            _ if words
+                .iter()
+                .any(|word| Failure::of_word(word) == Some(Failure::Timeout))
+                && !has(DECISION) =>
+            {
+                Kind::Protocol
+            }
             _ if has(DECISION) && has_only(&[DECISION, PROPOSAL]) => Kind::Decision,
             _ if (has(PROPOSAL) || has(REQUEST)) && has_only(&[PROPOSAL, REQUEST, BEGINNING]) => {
                 Kind::Proposal
             }
             _ if has(PROTOCOL) && has_only(&[PROTOCOL, REQUEST, BEGINNING]) => Kind::Protocol,
+            _ if words.iter().any(is_failure) && words.iter().all(|it| is_failure(it) || is_step(it)) => {
+                Kind::Protocol
+            }
             _ => Kind::Unknown,
         }
     }
@@ -92,12 +108,9 @@ pub fn mentions_decision(text: &str) -> bool {
     words(text).iter().any(|word| is_listed(DECISION, word))
 }
 
-/// Whether a word only describes the value beside it.
-pub fn is_filler(word: &str) -> bool {
-    let word = word.to_lowercase();
-    [FILLER, DECISION, PROPOSAL]
-        .iter()
-        .any(|list| is_listed(list, &word))
+/// Whether a field has a name such as `from`, for one end of a message.
+pub fn is_endpoint(name: &str) -> bool {
+    words(name).first().is_some_and(|word| is_listed(ENDPOINT, word))
 }
 
 /// [`Role::Input`] for a field such as `proposed_value`, and [`Role::Output`] for a field such as `decided`.
@@ -192,7 +205,7 @@ impl Purpose {
             Purpose::Counter
         } else if has(TIME) || vocabulary::unit(name).is_some() {
             Purpose::Time
-        } else if is_label || has(LABEL) {
+        } else if is_label || has(LABEL) || has(ENDPOINT) {
             Purpose::Label
         } else {
             Purpose::Unknown
@@ -217,11 +230,11 @@ mod tests {
             ),
             (
                 Kind::Protocol,
-                "accepted accept_request NACK not_decided propose_timeout",
+                "accepted accept_request NACK proposal_rejected propose_timeout",
             ),
             (
                 Kind::Unknown,
-                "commit send_learn consensus_start propose_ok proposal_accepted learner",
+                "not_decided chosen_by_majority quorum_reached commit_after_crash commit send_learn consensus_start propose_ok proposal_accepted learner",
             ),
         ] {
             for name in names.split(' ') {

@@ -15,7 +15,7 @@ const WATCH_EVENT: &str = "event";
 /// The target that skips the lines of a function or an event type.
 const SKIP: &str = "skip";
 
-/// In `--map FIELD:*=OUTCOME`, every content other than a zero value.
+/// In `--map FIELD:*=OUTCOME`, every content other than a zero value. In a longer content, any one word.
 pub const ANY_CONTENT: &str = "*";
 
 /// Pairs of a name in the file and its replacement, from `--map THEIRS=OURS`.
@@ -79,7 +79,7 @@ impl Mapping {
         if let Some(previous) = self.peek(theirs).filter(|_| function_and_role(ours).is_none()) {
             return Err(format!("`{theirs}` cannot be both `{previous}` and `{ours}`"));
         }
-        let field = theirs.rsplit_once(':').map_or(theirs, |(field, _)| field);
+        let field = theirs.split_once(':').map_or(theirs, |(field, _)| field);
         let is_outcome = field != theirs && EventType::from_name(ours).is_some();
         if is_outcome && self.peek(field) == Some("none")
             || ours == "none" && self.outcomes(theirs).next().is_some()
@@ -202,16 +202,26 @@ impl Mapping {
 
     /// The outcome that the options give to a completion with these fields. The least certain outcome counts.
     pub(crate) fn outcome(&self, fields: &[Member<'_>]) -> Option<Outcome> {
-        let matching = fields.iter().flat_map(|(path, text)| {
-            let rules = self.outcomes(path).filter(|(content, _)| match *content {
-                ANY_CONTENT => !json::is_zero(text),
-                content => content == json::text(text),
-            });
-            rules.inspect(move |(content, _)| self.note_match(&format!("{path}:{content}")))
+        let outcomes = fields
+            .iter()
+            .filter_map(|(path, json)| self.outcome_of(path, json));
+        outcomes.max_by_key(|outcome| *outcome as u8)
+    }
+
+    /// The outcome that the most specific option gives to the content of one field.
+    pub(crate) fn outcome_of(&self, path: &str, json: &str) -> Option<Outcome> {
+        let rules = self.outcomes(path).filter(|(content, _)| match *content {
+            ANY_CONTENT => !json::is_zero(json),
+            content => {
+                let text = json::text(json);
+                let (patterns, words) = (content.split(' '), text.split(' '));
+                patterns.clone().count() == words.clone().count()
+                    && (patterns.zip(words)).all(|(pattern, word)| pattern == ANY_CONTENT || pattern == word)
+            }
         });
-        matching
-            .map(|(_, outcome)| outcome)
-            .max_by_key(|outcome| *outcome as u8)
+        let rules = rules.inspect(|(content, _)| self.note_match(&format!("{path}:{content}")));
+        let rule = rules.min_by_key(|(content, _)| (*content == ANY_CONTENT, content.matches('*').count()));
+        rule.map(|(_, outcome)| outcome)
     }
 
     /// Whether an option ignores a field, or takes outcomes from it.
@@ -236,6 +246,11 @@ impl Mapping {
 
     pub(crate) fn time_unit(&self) -> Option<Unit> {
         self.pairs().find_map(|(theirs, ours)| unit_of_time(theirs, ours))
+    }
+
+    /// The position from `--map part=2`, from 1.
+    pub(crate) fn part(&self) -> Option<usize> {
+        self.get("part")?.parse().ok().filter(|position| *position > 0)
     }
 
     pub(crate) fn date_order(&self) -> Option<DateOrder> {

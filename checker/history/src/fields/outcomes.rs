@@ -31,18 +31,20 @@ pub enum Failure {
     Error,
     /// The cause of an error. Outside a result, such a word may mean anything.
     Obstacle,
+    /// In a result, a missing quorum. Elsewhere, a quorum may be the decision.
+    Quorum,
     Refusal,
 }
 
-const FAILURE_WORDS: [(Failure, &str); 5] = [
+const FAILURE_WORDS: [(Failure, &str); 6] = [
     (Failure::Timeout, "timeout timedout deadlineexceeded"),
     (Failure::Unknown, "unknown indeterminate pending"),
     (Failure::Error, "error err fail failed failure"),
     (
         Failure::Obstacle,
-        "timed deadline exception abort aborted crash crashed down unavailable unreachable busy retry quorum noquorum \
-         majority",
+        "timed deadline exception abort aborted crash crashed down unavailable unreachable busy retry noquorum",
     ),
+    (Failure::Quorum, "quorum majority"),
     (
         Failure::Refusal,
         "no not false rejected reject refused nack nak denied lost conflict preempted superseded",
@@ -102,6 +104,13 @@ pub fn likely_type(name: &str) -> Option<EventType> {
 /// Whether a type says that the outcome is unknown.
 pub fn is_unknown_word(name: &str) -> bool {
     matches!(Failure::of_word(name), Some(Failure::Timeout | Failure::Unknown))
+}
+
+/// Whether an error reports a timeout or a failed connection, and so says nothing about the data.
+pub fn is_interruption(text: &str) -> bool {
+    let letters = normalized(text);
+    let mut stems = "timeout timedout deadline unavailable unreachable connect econn".split(' ');
+    is_unknown_word(text) || stems.any(|stem| letters.contains(stem))
 }
 
 /// Whether a type says that an operation did not succeed, or may not have succeeded.

@@ -72,6 +72,16 @@ impl<'a> Field<'a> {
         self.role.is_none() && self.column.option.is_none() && !self.column.is_mentioned
     }
 
+    /// Whether an option has given the field its role.
+    pub fn is_mapped(&self) -> bool {
+        self.rank < RANK_BY_NAME
+    }
+
+    /// The role of the field, or else the role that its name suggests.
+    pub fn likely_role(&self) -> Option<Role> {
+        self.role.or(self.column.guess)
+    }
+
     /// The content of a string, or the JSON text of another value.
     pub fn text(&self) -> Cow<'_, str> {
         json::text(&self.json)

@@ -142,8 +142,7 @@ impl FieldStatistics {
     fn word(&mut self, text: &str) -> Option<&mut Occurrences> {
         if !self.words.contains_key(text) {
             let has_room = self.words.len() < WORDS_MAX || is_failure_word(text);
-            // `--map` cannot express a content with an equals sign.
-            if !has_room || text.len() > WORD_BYTES_MAX || text.contains('=') {
+            if !has_room || text.len() > WORD_BYTES_MAX {
                 self.has_free_text = true;
                 return None;
             }
@@ -159,8 +158,6 @@ pub struct UnusedFields {
     pub records_without_client: usize,
     /// Whether the records of one client overlap in time.
     pub has_overlapping_records: bool,
-    /// The kinds of lines in the log of a decree that have a value, and were skipped because their meaning is unknown.
-    pub unknown_kinds: Vec<String>,
 }
 
 impl UnusedFields {

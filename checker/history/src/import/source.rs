@@ -5,13 +5,18 @@
 
 use super::Import;
 use crate::builder::Parsed;
-use crate::events::rows::log::{self, Translation};
+use crate::error::PATTERN_ADVICE;
+use crate::events::rows::log::Translation;
 use crate::fields::decree;
 use crate::syntax::chunks::Chunks;
 use crate::{ReadError, read};
 use std::path::{Path, PathBuf};
 
 const MODEL_ADVICE: &str = "If the file is about consensus, pass --model decree";
+const LOG_ADVICE: &str = "If the file is a log of proposals and decisions, name the field for the kind of a line with \
+                          --map FIELD=f, and its value with --map FIELD=value";
+const GROUPS_ADVICE: &str =
+    "In a log of proposals and decisions, name the groups of the values `proposed` and `decided`";
 
 /// A file that can be read again.
 #[derive(Debug)]
@@ -34,7 +39,8 @@ pub fn read(path: &Path, requested: &Import) -> Result<Found, ReadError> {
         chunks.start_copy();
     }
     let import = requested.for_file(requested.is_for_decree);
-    let may_be_decree = !import.has_own_model && (import.is_for_decree || mentions_consensus(chunks.bytes()));
+    let may_be_decree = !import.has_own_model
+        && (import.is_for_decree || !import.patterns.is_empty() || mentions_consensus(chunks.bytes()));
     let first = read::parse_chunks(path, &mut chunks, &import);
     if may_be_decree {
         chunks.complete_copy();
@@ -120,11 +126,19 @@ impl Source {
         let Some(log) = rows.log.take().filter(|_| rows.history.header.is_none()) else {
             return Err(error);
         };
-        match log.translate(&import.mapping, requested.is_for_decree)? {
+        let has_patterns = !requested.patterns.is_empty();
+        match log.translate(&import.mapping, requested.is_for_decree || has_patterns)? {
             Translation::Log(parsed) => return Ok((import, with_remarks(*parsed, rows))),
-            Translation::Calls => {}
-            Translation::Unrecognised if requested.is_for_decree => advise(&mut error, log::ADVICE),
+            Translation::Calls => return Err(error),
+            Translation::Unrecognised if has_patterns => advise(&mut error, GROUPS_ADVICE),
+            Translation::Unrecognised if requested.is_for_decree => advise(&mut error, LOG_ADVICE),
             Translation::Unrecognised => advise(&mut error, MODEL_ADVICE),
+        }
+        if !has_patterns && !error.to_string().contains("--pattern") {
+            advise(
+                &mut error,
+                &format!("If the values are parts of a text, {PATTERN_ADVICE}"),
+            );
         }
         Err(error)
     }

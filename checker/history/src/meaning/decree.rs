@@ -4,13 +4,12 @@
 //! value or an outcome. The history is first checked with the reading that claims least. A violation in that reading
 //! is a violation in all. Otherwise the file is refused if a plausible reading has a violation.
 //!
-//! Read next: `words` for the vocabulary, `proposals` for the meanings of a proposal's result, `wrapped` for results
+//! Read next: `words` for the vocabulary, `proposals` for the meanings of a proposal's result, `parts` for results
 //! such as `CHOSEN 7`, `lag` for learners that have not heard of the decision.
 
-mod ballots;
 pub mod lag;
+mod parts;
 pub mod proposals;
-mod wrapped;
 
 use crate::error::printable;
 use crate::fields::decree;
@@ -37,6 +36,7 @@ pub struct Stated {
     has_writes: bool,
     reads_may_lag: bool,
     is_log: bool,
+    part: Option<usize>,
 }
 
 impl Stated {
@@ -45,6 +45,7 @@ impl Stated {
         Stated {
             reads_may_lag,
             is_log: mapping.is_for_log,
+            part: mapping.part(),
             has_proposal_meaning: mapping.meaning(PROPOSE, "result").is_some(),
             has_literal_reads: mapping.meaning("read", "result") == Some(Meaning::Decision.name()),
             has_writes: (history.functions.iter()).any(|f| functions::canonical(f) == "write"),
@@ -102,8 +103,7 @@ pub fn interpret(
             is_valid(history)
         }
     };
-    let mut remarks = Vec::from_iter(ballots::remove(history, stated, &is_valid)?);
-    remarks.extend(wrapped::unwrap(history, stated, &is_valid)?);
+    let mut remarks = Vec::from_iter(parts::select(history, stated, &is_valid)?);
     remarks.extend(interpret_results(history, stated, &is_valid)?);
     Ok(remarks)
 }
@@ -278,6 +278,10 @@ fn choose_meaning(
     let may_name_winner = stated.has_writes
         || proposals::completed(history).any(|it| matches!(word(it), Some(Word::Won | Word::Refused)));
     let first = proposals::completed(history).next().map_or(0, |it| it.complete);
+    if !may_name_winner && !proposals::has_reads(history) {
+        proposals::apply(history, Meaning::None)?;
+        return Ok(REMARK.to_owned());
+    }
     proposals::apply(history, Meaning::Applied)?;
     if is_valid(history) {
         return Ok(REMARK.to_owned());

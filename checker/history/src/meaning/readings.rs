@@ -1,8 +1,8 @@
-//! Other ways to read a file, in which an unused field is the key, the client, the outcome or a proposal's result.
+//! Other ways to read a file: a dropped line counts, a counted line is dropped, or another field has a role.
 //!
-//! The contents of a field decide what it could be. A name matters only if the reader knows it in another role.
-//! The caller checks each [`Reading`], and
-//! refuses the file if a verdict differs.
+//! The readers record their own choices as [`Doubts`]. An unused field may also be the key, the client, the outcome or a
+//! proposal's result, which its contents decide. The caller checks each [`Reading`], and refuses the file if a verdict
+//! differs.
 
 use super::decree::proposals;
 use crate::fields::decree::{self, Purpose};
@@ -15,22 +15,25 @@ use crate::functions::PROPOSE;
 use crate::syntax::json;
 use crate::text::{listed, visible};
 use crate::{EventType, History, Outcome};
+use indexmap::IndexSet;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// Meanings for some unused fields of a file. [`crate::Alternatives::read`] applies them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// Other meanings for some lines or fields of a file. [`crate::Alternatives::read`] applies them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Reading {
-    /// The path of each field, and `key`, `client`, `outcome` or `result of a proposal`.
+    /// The name of each field or kind of lines, and its meaning, such as `key`.
     roles: Vec<(String, &'static str)>,
     /// The pairs for `--map`.
     pairs: Vec<(String, String)>,
+    /// The pairs for `--map` that rule this reading out.
+    opposite: Vec<(String, String)>,
     /// Whether the values are `[key, value]` pairs.
     pub(crate) splits_pairs: bool,
     plausibility: Plausibility,
 }
 
 /// How much speaks for a reading, apart from its verdict.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Plausibility {
     #[default]
     Remote,
@@ -42,17 +45,44 @@ enum Plausibility {
 
 /// The role of a key in a decree. A user who takes a ballot for it would hide two decisions.
 const INSTANCE: &str = "number of an independent instance of consensus, and not of a ballot or a proposer";
-/// The roles of a kind of lines in a log.
-const DECISIONS: &str = "kind of the lines with a decided value";
-const PROPOSALS: &str = "kind of the lines with a proposed value";
+/// Further doubts of one direction are only checked all together.
+const SINGLE_DOUBTS_MAX: usize = 24;
+
+/// The readings that reverse a choice of the reader.
+#[derive(Debug, Default)]
+pub struct Doubts {
+    /// These can only add violations.
+    pub stricter: IndexSet<Reading>,
+    /// These can only remove violations.
+    pub laxer: IndexSet<Reading>,
+    /// These can do both, and exclude each other.
+    pub others: IndexSet<Reading>,
+}
 
 impl Reading {
     fn new(path: &str, role: &'static str, theirs: &str, ours: &str) -> Reading {
+        Reading::doubt(path, role, (theirs, ours), (path, "none")).with(Plausibility::Remote)
+    }
+
+    /// The reading in which `name` has a `role`. `pair` selects it, and `opposite` confirms the reader's choice.
+    pub(crate) fn doubt(
+        name: &str,
+        role: &'static str,
+        pair: (&str, &str),
+        opposite: (&str, &str),
+    ) -> Reading {
         Reading {
-            roles: vec![(path.to_owned(), role)],
-            pairs: vec![(theirs.to_owned(), ours.to_owned())],
+            roles: vec![(name.to_owned(), role)],
+            opposite: vec![(opposite.0.to_owned(), opposite.1.to_owned())],
+            plausibility: Plausibility::Plausible,
             ..Reading::default()
         }
+        .and(pair.0, pair.1)
+    }
+
+    pub(crate) fn and(mut self, theirs: &str, ours: &str) -> Reading {
+        self.pairs.push((theirs.to_owned(), ours.to_owned()));
+        self
     }
 
     fn with(self, plausibility: Plausibility) -> Reading {
@@ -85,8 +115,10 @@ impl Reading {
             };
             joined.roles.extend_from_slice(&part.roles);
             joined.pairs.extend_from_slice(&part.pairs);
+            joined.opposite.extend_from_slice(&part.opposite);
         }
         joined.roles.dedup();
+        joined.opposite.dedup();
         joined
     }
 
@@ -97,22 +129,14 @@ impl Reading {
         options.chain(independent).collect::<Vec<_>>().join(" ")
     }
 
-    /// For each field of this reading, the option that ignores the field: `--map path=none`.
+    /// The options that rule this reading out, such as `--map path=none`.
     pub fn ignoring_options(&self) -> impl Iterator<Item = String> {
         let independent = self.splits_pairs.then(|| "--independent no".to_owned());
-        self.roles
+        let options = self
+            .opposite
             .iter()
-            .map(|(name, role)| {
-                map_option(
-                    name,
-                    if [DECISIONS, PROPOSALS].contains(role) {
-                        "skip"
-                    } else {
-                        "none"
-                    },
-                )
-            })
-            .chain(independent)
+            .map(|(theirs, ours)| map_option(theirs, ours));
+        options.chain(independent)
     }
 
     /// The assumption as a clause: "`path` is the key".
@@ -151,12 +175,12 @@ pub(crate) struct Candidates {
     keys: Vec<Reading>,
     /// The `index` of events is the key. The readers ignore that field, so the file may not even have it.
     event_index: Option<Reading>,
-    /// The lines of an unknown kind are proposals or decisions.
-    kinds: Vec<Reading>,
+    /// See [`Doubts::others`].
+    others: Vec<Reading>,
     clients: Vec<Reading>,
-    /// Some completed operations have an unknown outcome.
+    /// Some completed operations have an unknown outcome, or the reading is laxer in another way.
     unknown: Vec<Reading>,
-    /// Some successful operations failed.
+    /// Some successful operations failed, or the reading is stricter in another way.
     failed: Vec<Reading>,
     /// Proposals that seem to return nothing have a result.
     results: Vec<Reading>,
@@ -186,24 +210,22 @@ impl Candidates {
     /// `history` still has the names of the file.
     pub fn new(
         unused: &UnusedFields,
+        doubts: Doubts,
         history: &History,
         mapping: &Mapping,
         may_have_pairs: bool,
     ) -> Candidates {
+        let with_all = |readings: IndexSet<Reading>| {
+            let all = (readings.len() > 1).then(|| Reading::joined(&readings));
+            readings.into_iter().take(SINGLE_DOUBTS_MAX).chain(all).collect()
+        };
         let mut candidates = Candidates {
             may_have_pairs,
+            failed: with_all(doubts.stricter),
+            unknown: with_all(doubts.laxer),
+            others: doubts.others.into_iter().collect(),
             ..Candidates::default()
         };
-        for kind in unused.unknown_kinds.iter().filter(|kind| !kind.contains('=')) {
-            candidates
-                .kinds
-                .push(Reading::new(kind, PROPOSALS, kind, PROPOSE));
-            if likely_type(kind) != Some(EventType::Invoke) {
-                candidates
-                    .kinds
-                    .push(Reading::new(kind, DECISIONS, kind, "decide"));
-            }
-        }
         if unused.by_path.is_empty() {
             return candidates;
         }
@@ -294,17 +316,13 @@ impl Candidates {
             let words = field.words.iter();
             let mut words = words.filter(|(_, content)| content.functions.iter().any(|f| is_propose(f)));
             let is_output = vocabulary::guess(name(path)).or(decree::side(name(path))) == Some(Role::Output);
-            let mut reading = Reading::new(path, "result of a proposal", path, "propose.output");
+            let reading = Reading::new(path, "result of a proposal", path, "propose.output");
             if words.clone().any(|(text, _)| proposed.contains(text)) || is_output && field.has_free_text {
                 self.results.push(reading);
             } else if (is_output || Word::of_text(name(path)) == Some(Word::Won))
                 && words.any(|(text, _)| Word::of_text(text) == Some(Word::Won))
             {
-                let meaning = proposals::Meaning::Applied.name();
-                reading
-                    .pairs
-                    .push(("propose.result".to_owned(), meaning.to_owned()));
-                self.results.push(reading);
+                (self.results).push(reading.and("propose.result", proposals::Meaning::Applied.name()));
             }
         }
     }
@@ -416,7 +434,7 @@ impl Candidates {
             .into_iter()
             .chain(results)
             .chain(of_fields)
-            .chain(self.kinds.iter().cloned())
+            .chain(self.others.iter().cloned())
     }
 }
 

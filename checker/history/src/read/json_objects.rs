@@ -98,16 +98,20 @@ impl<'i> JsonObjects<'i> {
             Part::Object(members) => rows.object(members, source, line)?,
             Part::Truncated => rows.truncated_line(TornTail { line, bytes })?,
             Part::Text => {
-                // A logger may have put a prefix before an event.
+                // A logger may have put a prefix before an event. The splitter refuses a damaged object.
                 if rows.skips_other_lines
                     && let Some(start) = memmem::find(source, OBJECT)
-                    && let Ok((members, _)) = first_object(&source[start..])
-                    && let row = rows.columns.row(&members, source, true)
-                    && rows.accepts(&row)
+                    && match first_object(&source[start..]) {
+                        Ok((members, _)) => {
+                            let row = rows.columns.row(&members, source, true);
+                            rows.accepts(&row)
+                        }
+                        Err(_) => memmem::find(&source[start..], b"\":").is_some(),
+                    }
                 {
                     return Ok(start);
                 }
-                rows.other_line(line, || {
+                rows.other_line(line, source, || {
                     Problem::syntax(source, "is not an event: expected a JSON object")
                 })?;
             }

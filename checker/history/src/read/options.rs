@@ -36,6 +36,8 @@ pub struct Import {
     pub syntax: Option<Syntax>,
     /// The same as [`Syntax::Csv`] in `syntax`.
     pub is_csv: bool,
+    /// If there are any, the file is read as plain text. Each match in a line is a row with the named groups as its fields.
+    pub patterns: Vec<regex::Regex>,
     /// Whether lines of JSON or CSV that are not events are skipped. A remark counts them.
     pub skips_other_lines: bool,
     /// Whether the history is for a model that the user has written. Names, arguments and results then stay as

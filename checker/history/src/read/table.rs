@@ -1,4 +1,4 @@
-//! Reads CSV. The whole file is in memory, because its last byte can decide its encoding.
+//! Reads CSV. The whole file is in memory.
 
 mod spellings;
 
@@ -11,7 +11,7 @@ use crate::events::rows::layout::EXPORT_COLUMN;
 use crate::events::rows::times::Notation;
 use crate::syntax::csv::{Cells, Table, to_json};
 use crate::syntax::json::Members;
-use spellings::Spellings;
+pub use spellings::Spellings;
 use std::borrow::Cow;
 
 pub struct TableReader<'i>(pub Table, pub &'i Import);
@@ -35,13 +35,17 @@ impl Reader for TableReader<'_> {
     }
 }
 
-fn read_row(row: &Cells<'_>, spellings: &mut Spellings, rows: &mut Rows<'_>) -> Result<(), ReadError> {
+pub fn read_row(row: &Cells<'_>, spellings: &mut Spellings, rows: &mut Rows<'_>) -> Result<(), ReadError> {
     let Cells {
         names,
         cells,
         source,
         line,
     } = *row;
+    if names.is_empty() {
+        rows.skipped.add(line, source);
+        return Ok(());
+    }
     let mut contents: Vec<Cow<'_, str>> = cells.iter().map(|cell| to_json(cell)).collect();
     for (index, (name, content)) in names.iter().zip(&mut contents).enumerate() {
         let (column, json) = (rows.columns.column(name), std::mem::take(content));

@@ -153,7 +153,7 @@ fn contradicting_events_are_refused() {
         error(""),
         "line 1: the file is empty; a history has one event per line"
     );
-    assert!(error("hello").starts_with("line 1: is not an event"));
+    assert!(error("hello").starts_with("line 1: the file seems to be plain text"));
     assert!(
         error("{\"schema\":\"harness.history/v9\"}\n").contains("unsupported schema `harness.history/v9`")
     );

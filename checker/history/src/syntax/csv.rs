@@ -1,5 +1,5 @@
 //! Splits a table into rows. The table may be saved by a spreadsheet: with any common separator, with title
-//! rows above the column names, with empty rows and columns, and in a legacy encoding.
+//! rows above the column names, and with empty rows and columns. Joined tables may have different columns.
 
 use crate::error::{Problem, ReadError};
 use csv::{ByteRecord, Reader, ReaderBuilder};
@@ -13,6 +13,8 @@ const HEADER_WITHIN_ROWS: usize = 30;
 const HEADER_WITHIN_BYTES: usize = 16 << 10;
 /// A row with this many known names is the row of column names.
 const KNOWN_NAMES_MIN: usize = 3;
+/// In a file of no other format, this many suffice.
+const FEW_KNOWN_NAMES: usize = 2;
 /// A file without known names is a table if its first rows all have at least this many cells.
 const COLUMNS_MIN: usize = 4;
 
@@ -21,10 +23,13 @@ pub struct Table {
     separator: u8,
     /// The index of the row with the column names. Empty lines do not count.
     header_row: usize,
+    /// The same for the first table, which may have fewer known names. The rows above it are titles.
+    first_header_row: usize,
 }
 
 /// A row of a table.
 pub struct Cells<'a> {
+    /// Empty for a title row.
     pub names: &'a [String],
     pub cells: &'a [&'a str],
     /// The row as the file has it, and its first line.
@@ -35,8 +40,7 @@ pub struct Cells<'a> {
 /// A row that may have the column names.
 struct Candidate {
     table: Table,
-    /// `None` if the row has too few.
-    known_names: Option<usize>,
+    known_names: usize,
     cells: usize,
     /// Whether all rows after this row have as many cells, and there is such a row.
     is_regular: bool,
@@ -61,11 +65,11 @@ impl Table {
             return None;
         }
         let best = best_candidate(head, is_known)?;
-        let is_unnamed_table = || {
-            let has_json = memmem::find(head, b"{\"").is_some();
-            is_unrecognised && best.is_regular && best.cells >= COLUMNS_MIN && !has_json
-        };
-        (best.known_names.is_some() || is_unnamed_table()).then_some(best.table)
+        // The log of a decree may have as few as two columns.
+        let has_shape = best.known_names >= FEW_KNOWN_NAMES
+            || best.is_regular && best.cells >= if best.known_names > 0 { 2 } else { COLUMNS_MIN };
+        let is_plausible = || is_unrecognised && has_shape && memmem::find(head, b"{\"").is_none();
+        (best.known_names >= KNOWN_NAMES_MIN || is_plausible()).then_some(best.table)
     }
 
     /// The most plausible table in a file that is known to be one.
@@ -74,6 +78,7 @@ impl Table {
         let plain = Table {
             separator: b',',
             header_row: 0,
+            first_header_row: 0,
         };
         best.map_or(plain, |best| best.table)
     }
@@ -83,22 +88,18 @@ impl Table {
         self.separator == b';'
     }
 
-    /// Passes each row below the column names to `receive`.
+    /// Passes each row other than column names to `receive`.
     pub fn read(
         self,
         bytes: &[u8],
         mut receive: impl FnMut(&Cells<'_>) -> Result<(), ReadError>,
     ) -> Result<(), ReadError> {
-        // Latin-1 keeps different bytes different, which is all that the checker needs of a legacy encoding.
-        let text: Cow<'_, str> = match std::str::from_utf8(bytes) {
-            Ok(text) => Cow::Borrowed(text),
-            Err(_) => bytes.iter().copied().map(char::from).collect(),
-        };
-        let bytes = text.as_bytes();
+        let bytes = super::utf8(bytes)?.as_bytes();
         let newline = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
         let mut reader = reader(bytes, self.separator);
         let mut record = ByteRecord::new();
         let mut names: Vec<String> = Vec::new();
+        let mut widest_title = (0, 0);
         let (mut index, mut line, mut counted, mut end) = (0, 1, 0, 0);
         while reader
             .read_byte_record(&mut record)
@@ -118,9 +119,19 @@ impl Table {
             }
             let cells: Vec<Cow<'_, str>> = record.iter().map(String::from_utf8_lossy).collect();
             let cells: Vec<&str> = cells.iter().map(|cell| trim(cell)).collect();
-            if index == self.header_row {
+            let filled = cells.iter().filter(|cell| !cell.is_empty()).count();
+            if index < self.first_header_row {
+                widest_title = widest_title.max((filled, line));
+            } else if index == self.first_header_row && widest_title.0 >= filled.max(KNOWN_NAMES_MIN) {
+                let problem = format!(
+                    "this row is above the column names in line {line}, but is as wide as the table; delete it if it is \
+                     a title, or put column names above it"
+                );
+                return Err(ReadError::at(widest_title.1, problem));
+            }
+            if [self.first_header_row, self.header_row].contains(&index) || are_names(&cells, &names) {
                 names = cells.iter().map(|cell| (*cell).to_owned()).collect();
-            } else if index > self.header_row && cells.iter().any(|cell| !cell.is_empty()) && cells != names {
+            } else if filled > 0 {
                 receive(&Cells {
                     names: &names,
                     cells: &cells,
@@ -132,6 +143,20 @@ impl Table {
         }
         Ok(())
     }
+}
+
+/// Whether a row begins another table: it has no number, and at least half of its cells are `names` of the last table.
+fn are_names(cells: &[&str], names: &[String]) -> bool {
+    let filled = || cells.iter().filter(|cell| !cell.is_empty());
+    let is_name = |cell: &&&str| names.iter().any(|name| name.eq_ignore_ascii_case(cell));
+    // A kind of lines such as `decided` may also be the name of a column, but not of its own column.
+    let is_aligned = cells
+        .iter()
+        .zip(names)
+        .any(|(cell, name)| !cell.is_empty() && cell == name);
+    !filled().any(|cell| cell.starts_with(|first: char| first.is_ascii_digit()))
+        && filled().count() > 1
+        && 2 * filled().filter(is_name).count() > filled().count() - usize::from(is_aligned)
 }
 
 fn reader(bytes: &[u8], separator: u8) -> Reader<&[u8]> {
@@ -154,25 +179,40 @@ fn best_candidate(head: &[u8], mut is_known: impl FnMut(&str) -> bool) -> Option
     for separator in SEPARATORS {
         let records = reader(head, separator).into_byte_records();
         let records: Vec<ByteRecord> = records.take(HEADER_WITHIN_ROWS).flatten().collect();
+        let mut first_header_row = None;
         for (header_row, record) in records.iter().enumerate() {
             let cells = record.iter().map(String::from_utf8_lossy);
             // Jepsen's logs have keywords such as `:invoke` between tabs.
             let is_known = |cell: &Cow<'_, str>| !cell.starts_with(':') && is_known(trim(cell));
             let later = &records[header_row + 1..];
             let known_names = cells.filter(is_known).count();
+            let has_rows = later.first().is_some_and(|next| {
+                next.len() == record.len() && next.iter().filter(|cell| !cell.is_empty()).count() > 1
+            });
+            // A row of headings such as `Client,,Time` has gaps.
+            let is_complete = !record.iter().any(<[u8]>::is_empty);
+            if known_names >= FEW_KNOWN_NAMES && has_rows && is_complete {
+                first_header_row.get_or_insert(header_row);
+            }
             candidates.push(Candidate {
                 table: Table {
                     separator,
                     header_row,
+                    first_header_row: first_header_row.unwrap_or(header_row),
                 },
-                known_names: (known_names >= KNOWN_NAMES_MIN).then_some(known_names),
+                known_names,
                 cells: record.iter().filter(|cell| !cell.is_empty()).count(),
                 is_regular: !later.is_empty() && later.iter().all(|other| other.len() == record.len()),
             });
         }
     }
     let candidates = candidates.into_iter().rev();
-    candidates.max_by_key(|candidate| (candidate.known_names, candidate.cells))
+    candidates.max_by_key(|it| {
+        (
+            (it.known_names >= KNOWN_NAMES_MIN).then_some(it.known_names),
+            it.cells,
+        )
+    })
 }
 
 /// The content of a cell as JSON. A cell that is not JSON is a string.

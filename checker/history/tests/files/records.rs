@@ -94,8 +94,11 @@ fn tables_are_read_as_spreadsheets_save_them() {
     ] {
         assert_eq!(read(&text, ""), EXPECTED, "{text}");
     }
-    let latin = import(b"op,value,start,end\nwrite,\xe4,1,2\n", "").unwrap();
-    assert_eq!(rows(&latin.history), ["0 write null \"ä\" ok null"]);
+    let latin = import(b"op,value,start,end\nwrite,\xe4,1,2\n", "").unwrap_err();
+    assert!(
+        latin.starts_with("line 2: is not UTF-8") && latin.contains("iconv"),
+        "{latin}"
+    );
     let renamed = "wer;was;wo;wert;von;bis\n0;write;x;7;0;20\n";
     let options = "wer=process was=f wo=key wert=value von=start bis=end";
     assert_eq!(read(renamed, options), EXPECTED[..1]);
@@ -196,7 +199,12 @@ fn skipped_lines_are_counted() {
     let text = format!("started\n{first}\n{{\"msg\":\"x\",\"ts\":5}}\n\nINFO {second}\n{ping}\n{third}\n");
     let imported = import(text, "skip ping=skip").unwrap();
     assert_eq!(rows(&imported.history), EXPECTED);
-    assert_eq!(imported.remarks, ["3 lines were skipped (the first is line 1)."]);
+    let reading = &imported.remarks[0];
+    assert!(reading.starts_with("Read as whole operations; fields: `ClientId` as process, `Input.Op` as f,"));
+    assert!(
+        reading.ends_with("; 3 lines skipped (the first is line 1)."),
+        "{reading}"
+    );
     let write = imported.history.operations[0];
     assert_eq!(imported.lines.line(&imported.history, write.complete), 5);
     let edn = import(
@@ -204,7 +212,7 @@ fn skipped_lines_are_counted() {
         "ping=skip",
     )
     .unwrap();
-    assert_eq!(edn.remarks, ["1 line was skipped (line 1)."]);
+    assert_eq!(edn.remarks, ["Read as events; 1 line skipped (line 1)."]);
 }
 
 #[test]
@@ -346,7 +354,7 @@ fn operations_may_be_inside_one_wrapping_object() {
     assert_eq!(rows(&imported.history), EXPECTED);
     assert_eq!(imported.lines.line(&imported.history, 0), 4);
     assert_eq!(
-        imported.remarks,
+        imported.remarks[1..],
         ["The history was read from `history`, without `nodes` and `seed`."]
     );
     let long = wrapped.replace("\"seed\": 7", &format!("\"log\": \"{}\"", "x".repeat(600_000)));
@@ -469,5 +477,6 @@ fn two_ballots_in_the_values_of_a_log_are_not_two_decisions() {
             .unwrap_err()
             .contains("--map read.result=decision")
     );
+    assert_eq!(interpret("[2,7]", "part=2").unwrap(), "7 7");
     assert_eq!(interpret("[2,7]", "read.result=decision").unwrap(), "[1,7] [2,7]");
 }

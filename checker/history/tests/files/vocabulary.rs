@@ -61,7 +61,10 @@ fn certain_names_need_no_option_in_any_syntax() {
                 (&history.keys, &history.functions),
                 (&expected.keys, &expected.functions)
             );
-            assert_eq!(history.remarks, [""; 0], "{text}");
+            assert!(
+                history.remarks.iter().all(|it| it.starts_with("Read as events")),
+                "{text}"
+            );
         }
     }
 }
@@ -136,7 +139,7 @@ fn objects_and_other_lines_may_cross_the_end_of_a_chunk() {
             .read(file.path())
             .unwrap_or_else(|error| panic!("{cut}: {error}"));
         assert_eq!(imported.lines.line(&imported.history, 0), 3, "{cut}");
-        assert_eq!(imported.remarks[1], "2 lines were skipped (the first is line 1).");
+        assert!(imported.remarks[0].ends_with("2 lines skipped (the first is line 1)."));
     }
 }
 

@@ -2,12 +2,13 @@
 //! the remarks about how the file was read.
 
 use super::super::{history_file, json, refuse};
-use super::analyse;
+use super::{analyse, joined};
 use crate::batch::series::Tally;
 use crate::cli::CheckOptions;
 use crate::process::error_text;
 use crate::process::stdout::print;
 use crate::ui::{Format, ci};
+use anyhow::{Result, bail};
 use checker::Watch;
 use results::document::verdicts;
 use results::text::{count, counted, line};
@@ -21,6 +22,9 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
+
+const JOINING_HINT: &str = "Each file was checked as a separate history. If the files are parts of one history, such as one \
+                            file for each client, pass --join yes.";
 
 /// The result of one history, and an element of the array that `--format json` prints.
 #[derive(Serialize)]
@@ -40,11 +44,14 @@ struct Checked<'a> {
     /// Whether the file is invalid, and may be only a part of a history.
     #[serde(skip)]
     may_be_part: bool,
+    /// Whether the file is the log of a decree, or could be a part of one.
+    #[serde(skip)]
+    may_be_log: bool,
 }
 
-pub fn check(options: &CheckOptions, is_quiet: bool) -> ExitCode {
+pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
     if let Some(problem) = usage_problem(options) {
-        return refuse(problem);
+        return Ok(refuse(problem));
     }
     let is_human = options.format == Format::Human;
     let names = options.what.iter().map(|name| line(name).chars().count());
@@ -66,12 +73,12 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> ExitCode {
             }
         }
     });
-    let hint = joining_hint(&options.what);
+    let hint = JOINING_HINT;
     for checked in all.iter_mut().filter(|checked| checked.may_be_part) {
         checked
             .results
             .iter_mut()
-            .for_each(|results| results.remarks.push(hint.clone()));
+            .for_each(|results| results.remarks.push(hint.to_owned()));
     }
     let runs = all
         .iter()
@@ -94,20 +101,25 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> ExitCode {
     }
     let mut tally = Tally::default();
     all.iter().for_each(|checked| tally.add(checked.exit_code));
-    tally.exit_code().into()
+    let are_files = options.what.iter().all(|name| Path::new(name).is_file());
+    if options.join.is_none() && are_files && all.iter().any(|checked| checked.may_be_log) {
+        refuse_other_joined_verdict(options, tally.exit_code())?;
+    }
+    Ok(tally.exit_code().into())
 }
 
-fn joining_hint(files: &[String]) -> String {
-    const NAMED_MAX: usize = 5;
-    let files = if files.len() <= NAMED_MAX {
-        line(&history::text::command(files))
-    } else {
-        "FILE...".to_owned()
-    };
-    format!(
-        "Each file was checked as a separate history. If the files are parts of one history, such as one file for \
-         each client, join them: `cat {files} | harness check -`, with the same options."
-    )
+/// The log of one node shows neither the decisions nor the proposals of the others.
+fn refuse_other_joined_verdict(options: &CheckOptions, exit_code: u8) -> Result<()> {
+    let joined = joined::check(options, &Watch::default());
+    let verdict = joined.map_or(Outcome::Error, |analysis| analysis.results.verdict);
+    if verdict.exit_code() != exit_code {
+        bail!(
+            "the verdict depends on whether the files are one history; choose one:\n  --join yes  if they are the logs of \
+             the nodes of one run: {}\n  --join no  if each file is a separate run, as above",
+            verdict.label(None)
+        );
+    }
+    Ok(())
 }
 
 fn usage_problem(options: &CheckOptions) -> Option<String> {
@@ -182,6 +194,7 @@ fn check_one<'a>(options: &CheckOptions, file: &'a str) -> Checked<'a> {
             exit_code: analysis.results.exit_code,
             sentence: analysis.results.reason.sentence.clone(),
             may_be_part: analysis.results.verdict == Outcome::Invalid && !analysis.has_header(),
+            may_be_log: analysis.is_log,
             reading_remarks: analysis.reading_remarks,
             results: Some(analysis.results),
             directory: analysis.directory,
@@ -198,6 +211,7 @@ fn check_one<'a>(options: &CheckOptions, file: &'a str) -> Checked<'a> {
             directory: None,
             reading_remarks: Vec::new(),
             may_be_part: false,
+            may_be_log: !options.input.pattern.is_empty(),
         },
     }
 }

@@ -108,5 +108,4 @@ fn other_lines_are_skipped_only_on_request() {
     let log = r#"starting; {"event":"propose","value":1}; INFO {"event":"decide","value":2}"#;
     assert!(check(REFUSED, log, "").contains("--skip-other-lines"));
     check(INVALID, log, "--skip-other-lines");
-    assert!(check(REFUSED, "Node 1 proposed 5; Node 1 decided 5", "").contains("write it as a table"));
 }

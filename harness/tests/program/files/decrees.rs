@@ -5,6 +5,7 @@ use crate::place::Place;
 
 pub const VALID: i32 = 0;
 pub const INVALID: i32 = 1;
+pub const UNKNOWN: i32 = 2;
 pub const REFUSED: i32 = 255;
 
 /// Checks a file whose lines are separated by `; `, and returns the output as one line.
@@ -232,14 +233,15 @@ fn decisions_in_an_unused_field_are_not_overlooked() {
             .contains("--map got=propose.output")
     );
     place.expect(INVALID, &format!("{check} --map got=propose.output"));
-    place.expect(VALID, &format!("{check} --map got=none"));
+    place.expect(UNKNOWN, &format!("{check} --map got=none"));
 }
 
 #[test]
 fn the_model_is_inferred_from_proposals_with_flags_or_without_a_value() {
     let place = Place::new();
     let flags = file(&place, "propose 1 true; propose 2 false; read _ 1");
-    let events = "process,type,f,input\n0,invoke,propose,a\n0,ok,propose,\n";
+    let events =
+        "process,type,f,input,output\n0,invoke,propose,a,\n0,ok,propose,,\n0,invoke,read,,\n0,ok,read,,a\n";
     for path in [flags, place.write("events.csv", events)] {
         let text = place.expect_words(VALID, &format!("check {path}"));
         assert!(
@@ -293,7 +295,12 @@ fn a_result_may_contain_the_decision() {
             "counts as the value 7",
         ),
         ("propose 7 CHOSEN:7; propose 8 CHOSEN:8", "", INVALID, twice),
-        ("propose 7 CHOSEN:9", "", INVALID, "decided as 9, which no client"),
+        (
+            "propose 7 CHOSEN:7; propose 8 CHOSEN:9",
+            "",
+            INVALID,
+            "9, which no client",
+        ),
         ("propose 7 CHOSEN:7; propose 8 NACK:8", "", REFUSED, "NACK:8=info"),
         (r#"propose 7 "[1,7]"; propose 8 "[2,7]""#, "", VALID, "2 ok"),
         (r#"propose 7 "[1,7]"; propose 8 "[2,8]""#, "", INVALID, twice),
@@ -301,14 +308,27 @@ fn a_result_may_contain_the_decision() {
             r#"propose 1 "[1,1]"; propose 2 "[2,1]""#,
             "",
             REFUSED,
-            "record only the value",
+            "--map part=2 if the value is 1",
+        ),
+        (
+            r#"propose 1 "[1,1]"; propose 2 "[2,1]""#,
+            "--map part=2",
+            VALID,
+            "2 ok",
         ),
         (r#"propose a "(1,'a')"; propose b "(2,'a')""#, "", VALID, "2 ok"),
         (
-            "propose 7 decided=7:ballot=8; propose 8 ballot=9:decided=7",
-            "",
+            "propose 7 decided=7:ballot=8; propose 8 decided=7:ballot=9",
+            "--map part=2",
             VALID,
             "2 ok",
+        ),
+        ("propose red _; read _ red:wine", "", REFUSED, "--map part=1"),
+        (
+            "propose red _; read _ red:wine",
+            "--map read.result=decision",
+            INVALID,
+            "no client had proposed",
         ),
         ("propose 7 OK:7; propose 8 OK:8; read _ 7", "", REFUSED, "=done"),
         (

@@ -72,7 +72,7 @@ fn a_read_from_the_future_is_not_called_stale() {
 fn the_faults_of_a_file_are_listed_without_a_claim_about_their_effect() {
     let file = edn(concat!(
         r#":nemesis info start nil :time 1; :nemesis info start [:isolated {"n1" #{"n2"}}] :time 2;"#,
-        "0 invoke write 1 :time 3; 0 ok write 1 :time 4;",
+        "0 invoke write 1 :time 3; 0 ok write 1 :time 4; 0 invoke read nil :time 4; 0 ok read 1 :time 4;",
         ":nemesis info stop nil :time 5; :nemesis info stop :network-healed :time 6"
     ));
     for options in ["", "--format json"] {

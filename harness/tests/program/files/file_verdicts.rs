@@ -37,7 +37,9 @@ fn a_refusal_proposes_to_skip_a_chore_but_no_operation() {
         "0 invoke snap [7 1]; 0 info snap nil",
         "0 invoke snap [7 1]; 0 ok snap [7 1]",
     ] {
-        let file = edn(&format!("{write}; {chore}; {write}"));
+        let file = edn(&format!(
+            "{write}; {chore}; {write}; 0 invoke read [7 nil]; 0 ok read [7 1]"
+        ));
         assert!(check(255, &file, "").contains("--map snap=skip"), "{chore}");
         check(0, &file, "--map snap=skip");
     }
@@ -64,6 +66,6 @@ fn exported_edn_repeats_arguments_and_has_sequential_processes() {
             4,
             "{exported}"
         );
-        check(0, &exported, "");
+        assert!(check(2, &exported, "").contains("4 ok"));
     }
 }

@@ -263,8 +263,8 @@ const CASES: &[Case] = &[
 {"process":"nemesis","type":"info","f":"start","value":"cut off n1"}
 {"process":0,"type":"ok","f":"write","value":1}"#,
         options: "--model register",
-        code: VALID,
-        output: "linearizable",
+        code: UNKNOWN,
+        output: "1 ok",
     },
     Case {
         about: "values with their keys",
@@ -320,8 +320,8 @@ const CASES: &[Case] = &[
         file: "\u{feff}{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":1}\r\n\
                {\"process\":0,\"type\":\"ok\",\"f\":\"write\",\"value\":1}\r\n",
         options: "--model register",
-        code: VALID,
-        output: "linearizable",
+        code: UNKNOWN,
+        output: "1 ok",
     },
 ];
 

@@ -270,10 +270,9 @@ fn the_parts_of_one_history_get_a_hint_to_join_them() {
     let (first, second) = (place.write("1.jsonl", write), place.write("2.jsonl", read));
     let output = place.run(&["check", &first, &second, "--model", "register"]);
     assert_eq!(output.status.code(), Some(INVALID));
-    assert!(
-        err(&output).contains(&format!("cat {first} {second} | harness check -")),
-        "{}",
-        err(&output)
+    assert!(err(&output).contains("--join yes"), "{}", err(&output));
+    place.expect(
+        VALID,
+        &format!("check {first} {second} --model register --join yes"),
     );
-    assert_results(&format!("{read}\n{write}\n"), &[("--model register", VALID, "")]);
 }

@@ -6,6 +6,7 @@ use test_support::{GO, require};
 
 const VALID: i32 = 0;
 const INVALID: i32 = 1;
+const UNKNOWN: i32 = 2;
 const REFUSED: i32 = 255;
 
 /// Files that are refused at first: the file, the verdict, and all options that the refusals propose.
@@ -14,7 +15,7 @@ const REFUSED_FILES: &[(&str, i32, &str)] = &[
         r#"{"level":"info","msg":"listening"}
 {"process":0,"type":"invoke","f":"write","value":1}
 {"process":0,"type":"ok","f":"write","value":1}"#,
-        VALID,
+        UNKNOWN,
         "--skip-other-lines",
     ),
     (
@@ -34,12 +35,12 @@ const REFUSED_FILES: &[(&str, i32, &str)] = &[
     (
         r#"{"process":0,"type":"invoke","f":"write","value":1}
 {"process":0,"type":"ok","f":"written","value":1}"#,
-        VALID,
+        UNKNOWN,
         "--map written=write",
     ),
     (
         "{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok :f :written :value 1}",
-        VALID,
+        UNKNOWN,
         "--map written=write",
     ),
     (
@@ -95,7 +96,7 @@ const REFUSED_FILES: &[(&str, i32, &str)] = &[
         r#"{"op":"write","value":1,"start":1,"end":2}
 {"op":"connect"}
 {"op":"watch","start":1,"end":2}"#,
-        VALID,
+        UNKNOWN,
         "--map connect=skip --map watch=skip",
     ),
     // Porcupine's operations, with a compare-and-set.

@@ -4,26 +4,29 @@
 //! becomes a `propose`, each decision becomes a `read`, and all these operations overlap. Only two different decisions,
 //! or a value that no one proposed, then have no legal order.
 //!
-//! Read next: `columns` for the field that names the kind of a line, `reports` for the meaning of a line.
+//! Read next: `columns` for the field that names the kind of a line, `reports` for the meaning of a line, `doubts` for
+//! its other meanings.
 
 mod columns;
+mod doubts;
 mod reports;
 
 use super::advice;
 use super::layout::EXPORT_COLUMN;
 use crate::builder::{Builder, Log, Parsed};
-use crate::error::{Problem, ReadError, printable};
+use crate::error::{PATTERN_ADVICE, Problem, ReadError, printable};
 use crate::events::Decoder;
+use crate::events::skipped::Skipped;
 use crate::fields::Fields;
 use crate::fields::columns::Columns;
-use crate::fields::decree::Kind;
+use crate::fields::decree::{self, Kind};
 use crate::fields::mapping::map_option;
 use crate::fields::row::{Field, Row};
 use crate::fields::unused::Line;
 use crate::fields::vocabulary::Role;
 use crate::functions::PROPOSE;
 use crate::order::{self, SameTime};
-use crate::text::{counted, listed};
+use crate::text::listed;
 use crate::{EventType, Mapping};
 use indexmap::IndexSet;
 use reports::Report;
@@ -31,11 +34,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 /// Maximum number of kinds of lines that a message names.
 const NAMED_MAX: usize = 8;
-
-/// How to read a file in which no line was recognised.
-pub const ADVICE: &str = "If the file is a log of proposals and decisions, write it as a table or as JSON with the fields \
-                          `event` (propose or decide) and `value`, or name such fields with --map FIELD=f and --map \
-                          FIELD=value";
 
 /// The result of reading a file as a log.
 pub enum Translation {
@@ -49,7 +47,7 @@ pub enum Translation {
 impl Log {
     pub fn add(&mut self, row: Row<'_>, line: usize, mapping: &Mapping) {
         let is_invocation = |field: &Field<'_>| {
-            let is_type = field.role.or(field.column.guess) == Some(Role::Type);
+            let is_type = field.likely_role() == Some(Role::Type);
             is_type && mapping.event_type(&field.text()) == Some(EventType::Invoke)
         };
         let has_start = row.has(Role::Start) || row.has(Role::Time);
@@ -74,29 +72,34 @@ impl Log {
         let kind_path = columns::kind_path(&self.rows, mapping);
         let columns = Columns::new(mapping);
         let read = |(row, line)| Report::new(row, line, kind_path.as_deref(), &columns);
-        let reports = Vec::from_iter(self.rows.drain(..).map(read));
+        let mut reports = Vec::from_iter(self.rows.drain(..).map(read));
         if reports.iter().any(Report::is_invocation) {
             return Ok(Translation::Calls);
         }
-        let is_recognised = kind_path.is_some() || reports.iter().any(Report::has_decision);
-        if !is_recognised || !is_decree && !reports.iter().any(Report::mentions_proposal) {
+        let proposed = reports.iter().flat_map(|it| &it.proposed);
+        let proposed = FxHashSet::from_iter(proposed.map(|it| it.json.to_string()));
+        (reports.iter_mut()).for_each(|it| it.find_decision(&proposed, mapping));
+        let is_recognised = kind_path.is_some()
+            || reports
+                .iter()
+                .any(|it| it.decided.is_some() || it.proposed.is_some());
+        if !is_recognised || !is_decree && !reports.iter().any(Report::mentions_consensus) {
             return Ok(Translation::Unrecognised);
         }
-        if let Some(error) = self.first_other_line.or_else(|| refusal(&reports)) {
+        if let Some(error) = self.first_other_line.or_else(|| refusal(&reports, mapping)) {
             return Err(error);
         }
-        operations(&reports, mapping).map(|parsed| Translation::Log(Box::new(parsed)))
+        let mut parsed = operations(&reports, mapping)?;
+        let history = &mut parsed.history;
+        history.setup.own_values = proposed.is_empty();
+        history.remarks.splice(0..0, remarks(&reports, self.skipped));
+        parsed.doubts = doubts::find(&reports, mapping);
+        Ok(Translation::Log(Box::new(parsed)))
     }
 }
 
 /// Why the lines cannot be checked as they are.
-fn refusal(reports: &[Report]) -> Option<ReadError> {
-    if let Some((problem, line)) = reports
-        .iter()
-        .find_map(|it| Some((it.problem.as_ref()?, it.line)))
-    {
-        return Some(ReadError::at(line, problem));
-    }
+fn refusal(reports: &[Report], mapping: &Mapping) -> Option<ReadError> {
     if let Some((start, end, line)) = columns::interval(reports) {
         let problem = format!(
             "`{}` and `{}` may be the times of a call and its return; pass {} {} if they are, or else {}",
@@ -108,47 +111,57 @@ fn refusal(reports: &[Report]) -> Option<ReadError> {
         );
         return Some(ReadError::at(line, problem));
     }
-    if reports.iter().any(Report::has_decision) {
+    let is_unknown = |it: &&Report| it.kind == Some(Kind::Unknown) && it.decided.is_none();
+    let has_value = |it: &&Report| (it.row.fields.iter()).any(|it| reports::may_decide(it) && !it.is_null());
+    // The kind may be a sentence that has the value in it.
+    let is_sentence = |name: &&str| name.contains(' ') && decree::mentions_decision(name);
+    let without_value = reports.iter().filter(is_unknown).filter(|it| !has_value(it));
+    let mut sentences =
+        without_value.filter_map(|it| Some((it.name.as_deref().filter(is_sentence)?, it.line)));
+    if let Some((first, line)) = sentences.next() {
+        let names = IndexSet::<&str>::from_iter([first].into_iter().chain(sentences.map(|it| it.0)));
+        let options = Vec::from_iter(names.iter().take(NAMED_MAX).map(|it| map_option(it, "skip"))).join(" ");
+        let problem = format!(
+            "the text `{}` may have a decided value. If so, {PATTERN_ADVICE}. Otherwise pass {options}",
+            printable(first)
+        );
+        return Some(ReadError::at(line, problem));
+    }
+    if reports.iter().any(|it| it.decided.is_some() || it.is_denied) {
         return None;
     }
-    let lacks_value = |it: &&Report| it.kind == Some(Kind::Decision) && !it.has_value_field;
+    let lacks_value = |it: &&Report| it.kind == Some(Kind::Decision) && !it.is_empty_decision();
     if let Some(report) = reports.iter().find(lacks_value) {
         return Some(advice::missing(&report.row, Role::Value).at(report.line));
     }
     // The nodes of a correct program may end without a decision.
-    if reports.iter().any(|it| it.kind == Some(Kind::Decision)) {
+    let could_decide = |it: &Report| {
+        let is_skipped = |name: &str| mapping.skips(name) && Kind::of(name) == Kind::Decision;
+        it.is_empty_decision()
+            || it.name.as_deref().is_some_and(is_skipped)
+            || it.row.fields.iter().any(reports::names_decision)
+    };
+    if reports.iter().any(could_decide) {
         return None;
     }
-    let unknown = kinds(reports, |it| it.is_unclear);
-    let options = Vec::from_iter(
-        unknown
-            .iter()
-            .take(NAMED_MAX)
-            .map(|kind| map_option(kind, "decide")),
-    );
+    let unknown = reports.iter().filter(is_unknown).filter(has_value);
+    let options =
+        IndexSet::<String>::from_iter(unknown.flat_map(|it| &it.name).map(|it| map_option(it, "decide")));
+    let options = Vec::from_iter(options.into_iter().take(NAMED_MAX));
     let remedy = if options.is_empty() {
-        "pass --map KIND=decide if the lines of a kind do, or --map FIELD=output if a field has the decision. A value that \
-         one acceptor has accepted is no decision"
-            .to_owned()
+        format!(
+            "pass --map KIND=decide if the lines of a kind do, or --map FIELD=read.output if a field has the decision. A \
+             value that one acceptor has accepted is no decision. If the value is part of a text, {PATTERN_ADVICE}"
+        )
     } else {
         format!(
-            "pass {} if such a line has a value that a node has learned, and --map KIND=propose for the proposals",
+            "pass {} if such a line has a value that a node has learned, and is no mere vote, or else --map KIND=decide for \
+             the kind that has. Pass --map KIND=propose for the proposals",
             listed(&options, "or")
         )
     };
-    Some(ReadError::at(
-        reports.first()?.line,
-        format!("no line reports a decision; {remedy}"),
-    ))
-}
-
-/// The names of the kinds of some lines.
-fn kinds(reports: &[Report], fits: impl Fn(&Report) -> bool) -> IndexSet<&str> {
-    reports
-        .iter()
-        .filter(|it| fits(it))
-        .filter_map(|it| it.name.as_deref())
-        .collect()
+    let problem = format!("no line reports a decision; {remedy}");
+    Some(ReadError::at(reports.first()?.line, problem))
 }
 
 fn operations(reports: &[Report], mapping: &Mapping) -> Result<Parsed, ReadError> {
@@ -157,7 +170,7 @@ fn operations(reports: &[Report], mapping: &Mapping) -> Result<Parsed, ReadError
     let mut instances: FxHashMap<&str, IndexSet<&str>> = FxHashMap::default();
     for report in reports {
         if let (Some(decided), Some(key)) = (&report.decided, report.row.non_null(Role::Key)) {
-            instances.entry(decided).or_default().insert(&key.json);
+            instances.entry(&decided.json).or_default().insert(&key.json);
         }
     }
     let mut placed = FxHashSet::default();
@@ -165,12 +178,16 @@ fn operations(reports: &[Report], mapping: &Mapping) -> Result<Parsed, ReadError
         (decoder.builder.row, decoder.builder.line) = (Some(index), report.line);
         let key = report.row.non_null(Role::Key).map(|field| &*field.json);
         let mut calls = Vec::new();
-        if let Some(proposed) = report.proposed.as_deref() {
+        let is_literal =
+            || report.is_empty_decision() && mapping.meaning("read", "result") == Some("decision");
+        let decided = report.decided.as_ref().map(|field| &*field.json);
+        let decided = decided.or_else(|| is_literal().then_some("\"null\""));
+        if let Some(proposed) = report.proposed.as_ref().map(|field| &*field.json) {
             let call = |key| Call {
                 function: PROPOSE,
                 key,
                 input: proposed,
-                output: report.result.as_deref(),
+                output: decided.filter(|_| report.is_result),
             };
             match key {
                 None if !instances.is_empty() => {
@@ -180,7 +197,7 @@ fn operations(reports: &[Report], mapping: &Mapping) -> Result<Parsed, ReadError
                 key => calls.push(call(key)),
             }
         }
-        calls.extend(report.decided.as_deref().map(|decided| Call {
+        calls.extend(decided.filter(|_| !report.is_result).map(|decided| Call {
             function: "read",
             key,
             input: "null",
@@ -189,14 +206,7 @@ fn operations(reports: &[Report], mapping: &Mapping) -> Result<Parsed, ReadError
         add(&calls, &report.row, &mut decoder).map_err(|problem| problem.at(report.line))?;
     }
     let mut parsed = decoder.builder.finish()?;
-    let history = &mut parsed.history;
-    order::sort_by(history, SameTime::InOrder, |_, _| (0, 1));
-    history.setup.own_values = reports.iter().all(|it| it.proposed.is_none());
-    history
-        .remarks
-        .splice(0..0, remarks(reports, history.setup.own_values));
-    let unknown = kinds(reports, |it| it.is_unclear).into_iter();
-    parsed.unused.unknown_kinds = unknown.map(str::to_owned).collect();
+    order::sort_by(&mut parsed.history, SameTime::InOrder, |_, _| (0, 1));
     Ok(parsed)
 }
 
@@ -237,39 +247,41 @@ fn add(calls: &[Call<'_>], row: &Row<'_>, decoder: &mut Decoder) -> Result<(), P
     Ok(())
 }
 
-fn remarks(reports: &[Report], lacks_proposals: bool) -> Vec<String> {
+fn remarks(reports: &[Report], mut skipped: Skipped) -> Vec<String> {
+    let sources = |side: fn(&Report) -> &Option<Field<'static>>| {
+        let sources = reports
+            .iter()
+            .filter_map(|it| Some((it.name.as_deref(), &side(it).as_ref()?.column.path)));
+        let sources = IndexSet::<_>::from_iter(sources);
+        let mut clauses = Vec::from_iter(sources.iter().take(NAMED_MAX).map(|(kind, path)| {
+            let kind = kind.map(|kind| format!("kind `{}`, ", printable(kind)));
+            format!("{}field `{}`", kind.unwrap_or_default(), printable(path))
+        }));
+        clauses.extend((sources.len() > NAMED_MAX).then(|| "others".to_owned()));
+        (!clauses.is_empty()).then(|| clauses.join(" and "))
+    };
+    for report in reports
+        .iter()
+        .filter(|it| it.proposed.is_none() && it.decided.is_none())
+    {
+        skipped.add(report.line, b"");
+    }
+    let (decisions, proposals) = (sources(|it| &it.decided), sources(|it| &it.proposed));
+    let [shown_decisions, shown_proposals] =
+        [&decisions, &proposals].map(|it| it.as_deref().unwrap_or("none"));
     let mut remarks = vec![
+        format!("Read as a log; decisions: {shown_decisions}; proposals: {shown_proposals}; {}.", skipped.clause()),
         "The file has no calls and returns, so neither times nor the order of lines count, and each decision appears as a \
          read. Such a file cannot show that a node forgot a decision, decided before the proposal, or never decided."
             .to_owned(),
     ];
-    if lacks_proposals {
+    if proposals.is_none() {
         remarks.push(
             "No line has a proposed value, so the file cannot show a decision that no one proposed; pass --map \
-             KIND=propose or --map FIELD=input if it has the proposals."
+             KIND=propose, --map FIELD=input or a --pattern with the group `proposed` if it has the proposals."
                 .to_owned(),
         );
     }
-    let is_skipped = |it: &Report| it.proposed.is_none() && it.decided.is_none();
-    let skipped = reports.iter().filter(|it| is_skipped(it)).count();
-    if skipped > 0 {
-        let kinds = kinds(reports, is_skipped);
-        let mut names = Vec::from_iter(
-            kinds
-                .iter()
-                .take(NAMED_MAX)
-                .map(|it| format!("`{}`", printable(it))),
-        );
-        names.extend((kinds.len() > NAMED_MAX).then(|| "others".to_owned()));
-        let names = if names.is_empty() {
-            String::new()
-        } else {
-            format!(": {}", listed(&names, "and"))
-        };
-        remarks.push(format!(
-            "The check skipped {} without a proposed or decided value, or with an error{names}.",
-            counted(skipped, "line")
-        ));
-    }
+    remarks.extend(skipped.decisions_remark());
     remarks
 }

@@ -7,6 +7,7 @@ use crate::fields::outcomes::{self, is_success_word};
 use crate::fields::row::{Field, Row};
 use crate::fields::unused::Line;
 use crate::fields::vocabulary::Role;
+use crate::meaning::readings::Reading;
 use crate::{EventType, Mapping, functions};
 
 /// The name of a row's function, in lower case unless `--map` or the user's model names it. A number or a
@@ -20,11 +21,32 @@ pub fn function(row: &Row<'_>, mapping: &Mapping) -> Option<String> {
     }
 }
 
-/// The field with the error of a row. Go writes most errors as `{}`, and some systems write `OK` for none.
+/// Whether the field for errors has one. Go writes most errors as `{}`, and some systems write `OK` for none.
+pub fn is_error(field: &Field<'_>) -> bool {
+    field.json == "{}" || !field.is_zero() && !is_success_word(&field.text())
+}
+
 pub fn error<'r, 'a>(row: &'r Row<'a>) -> Option<&'r Field<'a>> {
-    let is_error =
-        |field: &&Field<'_>| field.json == "{}" || !field.is_zero() && !is_success_word(&field.text());
-    row.all(Role::Error).find(is_error)
+    row.all(Role::Error).find(|field| is_error(field))
+}
+
+/// The reading in which a read has found nothing, for a read whose `error` may say so, such as "key not found".
+pub fn absence_reading(row: &Row<'_>, error: &Field<'_>) -> Option<Reading> {
+    // One option has to cover the errors of all keys.
+    let (text, key) = (error.text(), row.text(Role::Key));
+    let is_variable = |word: &str| {
+        let word = word.trim_matches(|it: char| it.is_ascii_punctuation() && it != '/');
+        Some(word) == key.as_deref() || word.contains(|it: char| it.is_ascii_digit())
+    };
+    let is_short = !text.contains(' ');
+    let words = text
+        .split(' ')
+        .map(|word| if !is_short && is_variable(word) { "*" } else { word });
+    let text = Vec::from_iter(words).join(" ");
+    let content = format!("{}:{text}", error.column.path);
+    let role = "error of a read that found nothing";
+    (!outcomes::is_interruption(&text))
+        .then(|| Reading::doubt(&text, role, (&content, "ok"), (&content, "info")))
 }
 
 /// The type that a row states; `None` if it states none. If several fields do, the least certain type counts.

@@ -18,6 +18,7 @@ use crate::fields::mapping::{Mapping, map_option};
 use crate::fields::row::Row;
 use crate::fields::vocabulary::Role;
 use crate::functions::{self, Argument, Returns};
+use crate::meaning::readings::Doubts;
 use crate::order::{self, SameTime};
 use crate::subscription::WATCH;
 use crate::syntax::json::parse;
@@ -44,6 +45,7 @@ pub struct Records {
     inferred_unknown: usize,
     /// The indices of a decree's reads that have a value, but no return time. They last until the end of the history.
     open_reads: Vec<usize>,
+    doubts: Doubts,
 }
 
 /// Whether a field occurs in the records that need it. A single record may omit an empty value, as Go's
@@ -123,7 +125,18 @@ impl Records {
         let is_open_read = stated.is_none_or(|kind| kind == EventType::Ok)
             && outcome::error(row).is_none()
             && decree::is_decision(row, function, mapping);
+        let error = outcome::error(row).filter(|_| end.is_some());
+        let mapped = error.and_then(|error| mapping.outcome_of(&error.column.path, &error.json));
+        // A false flag accompanies every error.
+        let is_stated = stated.is_some() && !row.all(Role::Type).any(|it| it.json == "false");
+        let may_be_absent = !is_stated && functions::retrieves(mapping.built_in(&name));
+        if let Some(error) = error.filter(|_| may_be_absent && mapped.is_none()) {
+            self.doubts.stricter.extend(outcome::absence_reading(row, error));
+        }
         let kind = match stated {
+            _ if mapped == Some(Outcome::Ok) && !is_stated => EventType::Ok,
+            _ if mapped == Some(Outcome::Fail) => EventType::Fail,
+            _ if mapped == Some(Outcome::Info) => EventType::Info,
             _ if is_open_read => {
                 self.open_reads.push(decoder.builder.history.operations.len());
                 EventType::Ok
@@ -184,7 +197,11 @@ impl Records {
         let has_meaning = mapping
             .meaning(function, "result")
             .is_some_and(|meaning| meaning != "none" && function != functions::PROPOSE);
-        let found_nothing = outcome::found_nothing(row, function, mapping);
+        let has_only_error = outcome::error(row).is_some_and(|error| {
+            let is_ok = mapping.outcome_of(&error.column.path, &error.json) == Some(Outcome::Ok);
+            is_ok && functions::retrieves(function) && output.is_none_or(|it| it.is_zero())
+        });
+        let found_nothing = has_only_error || outcome::found_nothing(row, function, mapping);
         if needs_result(kind, function) || kind == EventType::Ok && has_meaning {
             let is_present = output.is_some() || found_nothing;
             self.outputs
@@ -218,6 +235,7 @@ impl Records {
         self.sides.check()?;
         self.inputs.check()?;
         self.outputs.check()?;
+        parsed.doubts = self.doubts;
         if self.has_nested_outputs {
             remove_zero_results(&mut parsed.history, mapping);
         }

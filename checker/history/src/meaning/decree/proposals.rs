@@ -49,6 +49,12 @@ pub fn completed(history: &History) -> impl Iterator<Item = &Operation> {
     operations.filter(move |it| Some(it.f) == propose && it.outcome == Outcome::Ok)
 }
 
+/// Whether a read has succeeded. Otherwise nothing can contradict the acknowledgement of a proposal.
+pub fn has_reads(history: &History) -> bool {
+    let mut operations = history.operations.iter();
+    operations.any(|it| it.outcome == Outcome::Ok && history.function_name(it) != PROPOSE)
+}
+
 /// Whether every result of a proposal is 0 or 1.
 pub fn are_bits(history: &History) -> bool {
     completed(history).all(|it| matches!(it.output.as_integer(), Some(0 | 1)))
@@ -75,7 +81,7 @@ pub fn apply(history: &mut History, meaning: Meaning) -> Result<(), ReadError> {
     let propose = history.function(PROPOSE);
     let proposed = proposed_values(history);
     let are_flags = are_flags(history);
-    let decisions = decisions(history);
+    let (decisions, has_reads) = (decisions(history), has_reads(history));
     let proposals = history.operations.iter_mut();
     for proposal in proposals.filter(|it| Some(it.f) == propose && it.outcome == Outcome::Ok) {
         let is_value = proposed.contains(&proposal.output) && !are_flags;
@@ -90,6 +96,7 @@ pub fn apply(history: &mut History, meaning: Meaning) -> Result<(), ReadError> {
             (Meaning::None, _) | (_, Some(Word::Unknown)) | (Meaning::Done, Some(Word::Refused)) => {
                 forget_completion(proposal);
             }
+            (Meaning::Done, _) if !has_reads => forget_completion(proposal),
             (Meaning::Done, _) => proposal.output = decisions[&proposal.key],
             (Meaning::Applied, Some(Word::Refused)) => {
                 proposal.outcome = Outcome::Fail;

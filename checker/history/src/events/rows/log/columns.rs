@@ -26,10 +26,9 @@ struct Merit {
 /// The path of the field that says what a line reports, such as `event`.
 pub fn kind_path(rows: &[(Row<'static>, usize)], mapping: &Mapping) -> Option<String> {
     let fields = || rows.iter().flat_map(|(row, _)| &row.fields);
-    let role = |field: &Field<'_>| field.role.or(field.column.guess);
     let mut merits: IndexMap<&str, Merit> = IndexMap::new();
     let mut seen = FxHashSet::default();
-    for field in fields().filter(|it| matches!(role(it), None | Some(Role::Function | Role::Type))) {
+    for field in fields().filter(|it| matches!(it.likely_role(), None | Some(Role::Function | Role::Type))) {
         if field.is_null() || !seen.insert((&field.column.path, &field.json)) {
             continue;
         }
@@ -41,10 +40,10 @@ pub fn kind_path(rows: &[(Row<'static>, usize)], mapping: &Mapping) -> Option<St
         merit.has_either = merit.has_proposals || merit.has_decisions;
         merit.is_mapped = field.role == Some(Role::Function) && field.rank == RANK_MAPPED;
         merit.is_no_status = !reports::is_status(field);
-        merit.has_name = role(field).is_some();
+        merit.has_name = field.likely_role().is_some();
     }
     // A table with a column for the decision needs no kinds.
-    let has_results = fields().any(|field| role(field) == Some(Role::Output));
+    let has_results = fields().any(|field| field.likely_role() == Some(Role::Output));
     let is_enough = |it: &Merit| {
         it.is_mapped
             || it.has_proposals

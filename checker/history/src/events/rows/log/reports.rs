@@ -1,46 +1,49 @@
-//! The proposal and the decision that one line of a log reports.
+//! The proposal and the decision that one line of a log reports. [`super::doubts`] questions these choices.
 
-use crate::error::printable;
 use crate::events::rows::outcome;
 use crate::fields::columns::Columns;
-use crate::fields::decree::{self, Kind};
-use crate::fields::outcomes::{self, is_success_code, likely_type};
-use crate::fields::row::{Field, Row};
-use crate::fields::vocabulary::{self, Certainty, Role};
+use crate::fields::decree::{self, Kind, Purpose};
+use crate::fields::outcomes::{is_failure_word, is_interruption, is_success_code, likely_type};
+use crate::fields::row::{Field, RANK_BY_NAME, Row};
+use crate::fields::vocabulary::{self, Certainty, Role, words};
 use crate::fields::words::Word;
 use crate::functions::PROPOSE;
-use crate::syntax::json;
-use crate::{EventType, Mapping};
+use crate::{EventType, Mapping, Outcome};
+use rustc_hash::FxHashSet;
+use std::rc::Rc;
 
-/// A line of a log. All values are JSON.
+/// A longer error beside a decision is about something else than the wait for that decision.
+const INTERRUPTION_WORDS_MAX: usize = 3;
+
+/// A line of a log.
 #[derive(Default)]
 pub struct Report {
     pub row: Row<'static>,
     pub line: usize,
     /// The kind of the line as the file names it.
     pub name: Option<String>,
-    /// `None` in a file without kinds.
+    /// `None` if the line has no kind.
     pub kind: Option<Kind>,
-    pub proposed: Option<String>,
-    /// The result of the proposal, which may be a value or an outcome.
-    pub result: Option<String>,
-    pub decided: Option<String>,
-    /// Whether the line has a field for a value, even an empty one.
-    pub has_value_field: bool,
-    /// Whether the line has a value, but an unknown kind.
-    pub is_unclear: bool,
-    pub problem: Option<String>,
+    pub proposed: Option<Field<'static>>,
+    pub decided: Option<Field<'static>>,
+    /// Whether `decided` is the result of the proposal, and so may also be an acknowledgement.
+    pub is_result: bool,
+    /// The fields that may deny the decision, such as an error. The decision counts nevertheless.
+    pub objections: Vec<Field<'static>>,
+    /// Whether the line states that it has no decision.
+    pub is_denied: bool,
 }
 
 pub fn kind(name: &str, mapping: &Mapping) -> Kind {
-    let renamed = mapping
-        .renamed(name)
-        .or_else(|| mapping.renamed(&name.to_lowercase()));
     if mapping.skips(name) {
         Kind::Protocol
     } else {
-        Kind::of(renamed.unwrap_or(name))
+        Kind::of(renamed(name, mapping).unwrap_or(name))
     }
+}
+
+pub fn renamed<'m>(name: &str, mapping: &'m Mapping) -> Option<&'m str> {
+    (mapping.renamed(name)).or_else(|| mapping.renamed(&name.to_lowercase()))
 }
 
 /// Whether a field has a name such as `status`, as opposed to `type` or `event`.
@@ -48,236 +51,205 @@ pub fn is_status(field: &Field<'_>) -> bool {
     vocabulary::lookup(&field.column.name) == Some((Role::Type, Certainty::Alias))
 }
 
-/// The fields of a line that may have a value.
-struct Values {
-    value: Option<String>,
-    /// A field such as `proposed`.
-    input: Option<String>,
-    /// A field such as `decided`, unless it is a flag.
-    decision: Option<String>,
-    /// A field such as `result`.
-    result: Option<String>,
-    /// A field such as `decided` that says yes or no.
-    is_decided: Option<bool>,
-    /// Whether the line has a field for a decision or a result, even an empty one.
-    has_output_field: bool,
+/// Whether a field has a name such as `decided`.
+pub fn names_decision(field: &Field<'_>) -> bool {
+    decree::side(&field.column.name) == Some(Role::Output)
 }
 
-impl Values {
-    /// Gives these fields their roles.
-    fn take(row: &mut Row<'_>) -> Values {
-        let has_output_field = row
-            .fields
-            .iter()
-            .any(|it| it.role.or(it.column.guess) == Some(Role::Output));
-        let value = take(row, Role::Value, |_| true);
-        let input = take(row, Role::Input, |field| {
-            value.is_none()
-                || decree::is_proposed_value(&field.column.name)
-                    && !decree::is_flag(&field.json, value.as_deref())
-        });
-        let is_flag = |json: &str| decree::is_flag(json, value.as_deref().or(input.as_deref()));
-        let (mut decision, mut result, mut is_decided) = (None, None, None);
-        for field in &mut row.fields {
-            let is_output = field.role == Some(Role::Output)
-                || field.is_free() && field.column.guess == Some(Role::Output);
-            if !is_output || field.role.is_none() && field.json.starts_with('{') {
-                continue;
-            }
-            field.role = Some(Role::Output);
-            let content = (!field.is_null()).then(|| field.json.to_string());
-            match decree::side(&field.column.name) {
-                Some(_) if is_flag(&field.json) => {
-                    is_decided = Some(matches!(&*field.text().to_lowercase(), "true" | "yes" | "1"))
-                }
-                Some(_) => decision = decision.or(content),
-                None => result = result.or(content),
-            }
-        }
-        Values {
-            value,
-            input,
-            decision,
-            result,
-            is_decided,
-            has_output_field,
-        }
-    }
+/// Whether a field may have a decided value, even an empty one.
+pub fn may_decide(field: &Field<'_>) -> bool {
+    matches!(field.likely_role(), Some(Role::Value | Role::Output))
 }
 
-/// The content of the field with a role. Otherwise gives the role to a field that `fits` and whose name suggests the role.
-fn take(row: &mut Row<'_>, role: Role, fits: impl Fn(&Field<'_>) -> bool) -> Option<String> {
-    if let Some(field) = row.non_null(role) {
-        return Some(field.json.to_string());
-    }
-    // An object with a known member has been opened.
-    let is_candidate = |field: &&mut Field<'_>| {
-        field.is_free() && field.column.guess == Some(role) && !field.is_null() && fits(field)
-    };
-    let candidates = row.fields.iter_mut().filter(is_candidate);
-    let field = candidates.min_by_key(|field| {
-        let name = &field.column.name;
-        let is_certain = name == role.name() || decree::is_proposed_value(name);
-        (field.json.starts_with('{'), !is_certain)
-    })?;
-    field.role = Some(role);
-    Some(field.json.to_string())
+/// The field that an option names. Otherwise the field with the lowest `rank`, where `None` excludes a field.
+fn choose(row: &Row<'static>, rank: impl Fn(&Field<'_>) -> Option<u8>) -> Option<Field<'static>> {
+    let ranked = row.fields.iter().filter_map(|field| {
+        let is_object = field.role.is_none() && field.json.starts_with('{');
+        let order = (field.rank.min(RANK_BY_NAME), field.is_null(), is_object);
+        Some(((order, rank(field)?, field.role.is_none()), field))
+    });
+    let (_, field) = ranked.min_by_key(|(order, _)| *order)?;
+    (!field.is_null()).then(|| field.clone())
 }
 
 impl Report {
+    /// Finds the kind and the proposal. [`Report::find_decision`] must follow.
     pub fn new(mut row: Row<'static>, line: usize, kind_path: Option<&str>, columns: &Columns<'_>) -> Report {
-        let mapping = columns.mapping;
-        // Tables that are written for people have a dash in each empty cell.
-        for field in row
-            .fields
-            .iter_mut()
-            .filter(|it| ["\"-\"", "\"--\"", "\"–\"", "\"—\""].contains(&&*it.json))
+        let mut name = None;
+        for field in &mut row.fields {
+            // Tables that are written for people have a dash in each empty cell.
+            if ["\"-\"", "\"--\"", "\"–\"", "\"—\""].contains(&&*field.json) {
+                field.json = "null".into();
+            }
+            if Some(&*field.column.path) == kind_path && !field.text().is_empty() && !field.is_null() {
+                field.role = Some(Role::Function);
+                name = Some(field.text().into_owned());
+            }
+        }
+        let has_side = |it: &Field<'_>| matches!(it.likely_role(), Some(Role::Input | Role::Output));
+        // An option can refer to the missing kind by this name.
+        let name = name.or((kind_path.is_some() && !row.fields.iter().any(has_side)).then(|| "null".into()));
+        let kind = name.as_ref().map(|name| kind(name, columns.mapping));
+        if matches!(kind, None | Some(Kind::Proposal)) {
+            columns.specialize(&mut row, PROPOSE);
+        }
+        if matches!(kind, None | Some(Kind::Decision | Kind::Read)) {
+            columns.specialize(&mut row, "read");
+        }
+        let is_participant = |field: &&mut Field<'_>| {
+            matches!(field.likely_role(), Some(Role::Process | Role::Node))
+                && Purpose::of(&field.column.name) == Purpose::Label
+        };
+        let participants = row.fields.iter_mut().filter(is_participant);
+        if let Some(field) =
+            participants.min_by_key(|it| (it.role.is_none(), it.column.guess != Some(Role::Node)))
         {
-            field.json = "null".into();
+            field.role = field.likely_role();
         }
-        let field = row
-            .fields
-            .iter_mut()
-            .find(|it| Some(&*it.column.path) == kind_path && !it.is_null());
-        let name = field.map(|field| {
-            field.role = Some(Role::Function);
-            field.text().into_owned()
-        });
-        let kind = kind_path.map(|_| name.as_ref().map_or(Kind::Unknown, |name| kind(name, mapping)));
-        let is_proposal = matches!(kind, None | Some(Kind::Proposal));
-        columns.specialize(&mut row, if is_proposal { PROPOSE } else { "read" });
-        if !row.has(Role::Process) && !row.has(Role::Node) {
-            let is_participant =
-                |field: &Field<'_>| decree::Purpose::of(&field.column.name) == decree::Purpose::Label;
-            take(&mut row, Role::Node, is_participant)
-                .or_else(|| take(&mut row, Role::Process, is_participant));
-        }
-        let is_value =
-            |it: &Field<'_>| matches!(it.role.or(it.column.guess), Some(Role::Value | Role::Output));
         let mut report = Report {
-            has_value_field: row.fields.iter().any(is_value),
+            row,
             line,
+            name,
             kind,
             ..Report::default()
         };
-        let values = Values::take(&mut row);
-        (report.row, report.name) = (row, name);
-        if !report.name.as_ref().is_some_and(|name| mapping.skips(name)) {
-            report.interpret(values, mapping);
-        }
+        let has_output = |it: &Field<'_>| it.likely_role() == Some(Role::Output) && !report.is_flag(it);
+        let proposes =
+            kind == Some(Kind::Proposal) || kind.is_none() && report.row.fields.iter().any(has_output);
+        report.proposed = choose(&report.row, |field| match field.likely_role()? {
+            _ if kind == Some(Kind::Protocol) => None,
+            Role::Input if field.is_mapped() => Some(0),
+            Role::Input if decree::is_proposed_value(&field.column.name) => {
+                let value = report.row.json(Role::Value);
+                (value.is_none() || !decree::is_flag(&field.json, value)).then_some(1)
+            }
+            Role::Value if proposes => Some(2),
+            Role::Input if proposes || kind.is_none() => Some(3),
+            _ => None,
+        });
         report
     }
 
-    fn interpret(&mut self, values: Values, mapping: &Mapping) {
-        let Values {
-            value,
-            input,
-            decision,
-            result,
-            is_decided,
-            has_output_field,
-        } = values;
-        let word = |json: &String| json::string(json).and_then(|text| Word::of_text(&text));
-        let reports_failure = result.as_ref().and_then(word).is_some_and(Word::is_failure);
-        let data = result.clone().filter(|json| word(json).is_none());
-        match self.kind {
-            Some(Kind::Decision | Kind::Read) => {
-                self.decided = decision.or(data).or(value);
-                self.proposed = input;
-            }
-            Some(Kind::Protocol) => self.decided = decision,
-            Some(Kind::Unknown) => {
-                let has_value = value.is_some() || data.is_some();
-                self.decided = decision.or(value.filter(|_| is_decided == Some(true)));
-                self.is_unclear = has_value && self.decided.is_none();
-                self.proposed = input;
-            }
-            None if is_decided.is_some() => {
-                self.decided = value.or(input.clone());
-                self.proposed = input;
-            }
-            None if !has_output_field => {
-                (self.decided, self.proposed) = (value.filter(|_| input.is_some()), input)
-            }
-            Some(Kind::Proposal) | None => {
-                self.proposed = input.or(value);
-                let won = self
-                    .row
-                    .all(Role::Type)
-                    .find(|it| Word::of_text(&it.text()) == Some(Word::Won));
-                let won = won
-                    .map(|field| field.json.to_string())
-                    .or(is_decided.map(|it| it.to_string()));
-                match (decision, &self.proposed) {
-                    (None, Some(_)) => {
-                        self.result = result.or(won.filter(|_| !has_output_field || is_decided.is_some()))
-                    }
-                    (decision, _) => self.decided = decision.or(data),
-                }
+    /// Whether a field such as `decided` only says yes or no.
+    pub fn is_flag(&self, field: &Field<'_>) -> bool {
+        let is_value = |it: &&Field<'_>| matches!(it.likely_role(), Some(Role::Value | Role::Input));
+        let value = self.row.fields.iter().find(is_value).map(|it| &*it.json);
+        // On its own, the field may have the value of a binary consensus.
+        let has_context = value.is_some() || self.name.is_some();
+        has_context && names_decision(field) && !field.is_mapped() && decree::is_flag(&field.json, value)
+    }
+
+    /// `proposed` has the JSON of all proposed values, none of which is a word for an outcome.
+    pub fn find_decision(&mut self, proposed: &FxHashSet<String>, mapping: &Mapping) {
+        let word =
+            |field: &Field<'_>| Word::of_text(&field.text()).filter(|_| !proposed.contains(&*field.json));
+        let flag = self.row.fields.iter().find(|it| self.is_flag(it));
+        let is_affirmed = flag.map(|it| matches!(&*it.text().to_lowercase(), "true" | "yes" | "1"));
+        let is_decision = matches!(self.kind, Some(Kind::Decision | Kind::Read));
+        let is_step = matches!(self.kind, Some(Kind::Protocol | Kind::Unknown));
+        let value_counts = is_decision
+            || self.kind.is_none() && self.proposed.is_some()
+            || matches!(self.kind, None | Some(Kind::Unknown)) && flag.is_some();
+        let proposal = self.proposed.as_ref().map(|it| &it.column.path);
+        let is_skipped = self.name.as_ref().is_some_and(|name| mapping.skips(name));
+        let decided = choose(&self.row, |field| match field.likely_role()? {
+            _ if is_skipped || self.is_flag(field) || Some(&field.column.path) == proposal => None,
+            Role::Output if field.role.is_none() && field.json.starts_with('{') => None,
+            Role::Output if names_decision(field) => Some(0),
+            Role::Value if value_counts => Some(1),
+            Role::Output if is_step => None,
+            Role::Output if field.is_mapped() => Some(0),
+            Role::Output => word(field)
+                .is_none_or(|it| proposal.is_some() && !it.is_failure())
+                .then_some(2),
+            _ => None,
+        });
+        // A proposal may only say that it has won.
+        let won = || (self.row.all(Role::Type)).find(|it| word(it) == Some(Word::Won));
+        let decided = decided.or_else(|| {
+            flag.or_else(won)
+                .filter(|_| proposal.is_some() && !is_step)
+                .cloned()
+        });
+        self.is_result = !is_decision
+            && proposal.is_some()
+            && (decided.as_ref()).is_some_and(|it| !names_decision(it) || self.is_flag(it));
+        let used = [&self.proposed, &decided].map(|it| it.as_ref().map(|it| Rc::clone(&it.column)));
+        let is_used = |field: &Field<'_>| used.iter().flatten().any(|it| it.path == field.column.path);
+        let mut is_denied = is_affirmed == Some(false);
+        for field in self.row.fields.iter().filter(|it| !it.is_null() && !is_used(it)) {
+            match self.denies(field, word(field), mapping) {
+                Some(denies) => is_denied |= denies,
+                None => self.objections.push(field.clone()),
             }
         }
-        if (self.decided.is_some() || self.result.is_some())
-            && (reports_failure || is_decided == Some(false) || self.has_failed(mapping))
-        {
-            (self.decided, self.result) = (None, None);
+        self.is_denied = is_denied;
+        self.decided = decided.filter(|_| !is_denied);
+        let flag = flag.map(|it| Rc::clone(&it.column));
+        for field in &mut self.row.fields {
+            if is_used(field) || flag.as_ref().is_some_and(|it| it.path == field.column.path) {
+                field.role = field.likely_role();
+            }
         }
     }
 
-    /// Whether an error, a status or a flag of success denies the decision. An unknown status sets `problem`.
-    fn has_failed(&mut self, mapping: &Mapping) -> bool {
-        let is_false =
-            |field: &Field<'_>| field.is_free() && field.column.is_success_flag && field.json == "false";
-        let mut has_failed = outcome::error(&self.row).is_some()
-            || self.row.all(Role::Unknown).any(|field| !field.is_zero())
-            || self.row.fields.iter().any(is_false);
-        for field in self
-            .row
-            .all(Role::Type)
-            .filter(|it| !it.is_null() && (is_status(it) || it.column.option.is_some()))
-        {
-            let text = field.text();
-            match (mapping.event_type(&text), Word::of_text(&text)) {
-                (Some(kind), _) => has_failed |= kind != EventType::Ok,
-                _ if mapping.skips(&text) => has_failed = true,
-                (None, Some(word)) => {
-                    has_failed |= word.is_failure() || word == Word::Absent && !text.is_empty()
-                }
-                (None, None) if is_success_code(&text) || Kind::of(&text) == Kind::Decision => {}
-                (None, None) => {
-                    let (path, advice) = (printable(&field.column.path), outcomes::type_advice(&text));
-                    self.problem = Some(format!(
-                        "the field `{path}` has the unknown status `{}`; {advice}",
-                        printable(&text)
-                    ));
-                }
-            }
+    /// Whether a further field states that the line has no decision. `None` if the field may or may not mean that.
+    fn denies(&self, field: &Field<'_>, word: Option<Word>, mapping: &Mapping) -> Option<bool> {
+        let text = field.text();
+        if let Some(outcome) = mapping.outcome_of(&field.column.path, &field.json) {
+            return Some(outcome != Outcome::Ok);
         }
-        has_failed
+        let objects = match field.role {
+            Some(Role::Unknown) => return Some(!field.is_zero()),
+            Some(Role::Error) => outcome::is_error(field),
+            Some(Role::Type) if is_status(field) || field.is_mapped() => {
+                if mapping.skips(&text) || mapping.event_type(&text).is_some() {
+                    return Some(mapping.event_type(&text) != Some(EventType::Ok));
+                }
+                let has_lost = word == Some(Word::Refused) || is_failure_word(&text);
+                if text == "false" || self.is_result && has_lost {
+                    return Some(true);
+                }
+                let is_success =
+                    matches!(word, Some(Word::Won | Word::Acknowledged)) || is_success_code(&text);
+                !is_success && !text.is_empty() && Kind::of(&text) != Kind::Decision
+            }
+            None if field.is_free() && field.column.is_success_flag && text == "false" => {
+                return field.column.name.eq_ignore_ascii_case("ok").then_some(true);
+            }
+            _ => field.likely_role() == Some(Role::Output) && word.is_some_and(Word::is_failure),
+        };
+        let is_interrupted = || is_interruption(&text) && words(&text).len() <= INTERRUPTION_WORDS_MAX;
+        (!objects || is_interrupted()).then_some(objects)
     }
 
-    pub fn has_decision(&self) -> bool {
-        self.decided.is_some() || self.result.is_some()
+    /// Whether the line reports a decision whose value is null.
+    pub fn is_empty_decision(&self) -> bool {
+        let has_field = self.row.fields.iter().any(may_decide);
+        self.kind == Some(Kind::Decision) && self.decided.is_none() && !self.is_denied && has_field
     }
 
     /// Whether a word such as `propose` shows that the file is about consensus.
-    pub fn mentions_proposal(&self) -> bool {
-        let names = self.row.all(Role::Input).map(|field| &field.column.name);
-        names
-            .chain(&self.name)
-            .any(|name| decree::mentions_proposal(name))
+    pub fn mentions_consensus(&self) -> bool {
+        let names = self
+            .proposed
+            .iter()
+            .chain(&self.decided)
+            .map(|field| &field.column.name);
+        (names.chain(&self.name))
+            .any(|name| decree::mentions_proposal(name) || decree::mentions_decision(name))
     }
 
     /// Whether a second field, such as `phase`, says that the line begins an operation.
     pub fn is_invocation(&self) -> bool {
         let is_invocation = |field: &Field<'_>| {
-            field.role.or(field.column.guess) == Some(Role::Type)
-                && likely_type(&field.text()) == Some(EventType::Invoke)
+            field.likely_role() == Some(Role::Type) && likely_type(&field.text()) == Some(EventType::Invoke)
         };
         self.kind == Some(Kind::Proposal) && self.row.fields.iter().any(is_invocation)
     }
 
     /// Whether the line has a request together with its response.
     pub fn is_call(&self) -> bool {
-        self.kind == Some(Kind::Read) || self.proposed.is_some() && self.has_decision()
+        self.kind == Some(Kind::Read) || self.proposed.is_some() && self.decided.is_some()
     }
 }

@@ -1,0 +1,168 @@
+//! The other readings of a log. Each choice of `reports` that no option has made gets a reading with the opposite choice.
+
+use super::reports::{self, Report};
+use crate::Mapping;
+use crate::fields::decree::{self, Kind, Purpose};
+use crate::fields::outcomes::likely_type;
+use crate::fields::row::Field;
+use crate::fields::vocabulary::Role;
+use crate::fields::words::Word;
+use crate::functions::PROPOSE;
+use crate::meaning::readings::{Doubts, Reading};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+const DECISIONS: &str = "kind of the lines with a decided value (for a proposed value, pass =propose)";
+const PROPOSALS: &str = "kind of the lines with a proposed value";
+const MESSAGES: &str = "kind of a message between nodes, such as a request or a vote, and no decision";
+const DENIAL: &str = "sign of a line without a decision";
+const EMPTY: &str = "value that a node has decided";
+const BALLOT: &str = "ballot, and not the proposed value";
+
+pub fn find(reports: &[Report], mapping: &Mapping) -> Doubts {
+    let contents = |side: fn(&Report) -> &Option<Field<'static>>| {
+        FxHashSet::from_iter(reports.iter().flat_map(side).map(|it| &*it.json))
+    };
+    let (proposed, decided) = (contents(|it| &it.proposed), contents(|it| &it.decided));
+    let is_known = |field: &Field<'_>| proposed.contains(&*field.json) || decided.contains(&*field.json);
+    let addresses = address_paths(reports);
+    let mut doubts = Doubts::default();
+    for report in reports {
+        let name = report.name.as_deref().unwrap_or_default();
+        let lacks_value =
+            decree::mentions_decision(name) && !report.row.fields.iter().any(reports::may_decide);
+        // The fields that could have a value, by their names or by their contents.
+        let rivals = report.row.fields.iter().filter(|it| {
+            let is_named = reports::may_decide(it) && Word::of_text(&it.text()).is_none();
+            let is_used = [&report.proposed, &report.decided].into_iter().flatten();
+            !it.is_null()
+                && !it.json.starts_with('{')
+                && !report.is_flag(it)
+                && !is_used.into_iter().any(|used| used.column.path == it.column.path)
+                && (is_named
+                    || (lacks_value || is_known(it)) && (reports::may_decide(it) || is_anonymous(it)))
+        });
+        let rivals = Vec::from_iter(rivals);
+        let is_open = reports::renamed(name, mapping).is_none() && !mapping.skips(name);
+        let as_kind = |role, ours| Reading::doubt(name, role, (name, ours), (name, "skip"));
+        let is_unknown = report.kind == Some(Kind::Unknown) && report.decided.is_none() && !report.is_denied;
+        let is_failed_proposal = report.kind == Some(Kind::Protocol) && decree::mentions_proposal(name);
+        if is_open && let Some(first) = rivals.first() {
+            let with_field = |reading: Reading, ours| match rivals.iter().any(|it| reports::may_decide(it)) {
+                true => reading,
+                false => reading.and(&first.column.path, ours),
+            };
+            if is_unknown && likely_type(name) != Some(crate::EventType::Invoke) {
+                (doubts.stricter).insert(with_field(as_kind(DECISIONS, "decide"), "read.output"));
+            }
+            let as_proposal = || with_field(as_kind(PROPOSALS, PROPOSE), "propose.input");
+            if !proposed.is_empty() && (is_unknown || is_failed_proposal) {
+                doubts.laxer.insert(as_proposal());
+            } else if is_unknown {
+                doubts.others.insert(as_proposal());
+            }
+        }
+        if let Some(chosen) = report.proposed.as_ref().filter(|it| !it.is_mapped()) {
+            let (path, name) = (&chosen.column.path, &chosen.column.name);
+            if chosen.column.role.is_none()
+                && !decree::is_proposed_value(name)
+                && proposed.is_disjoint(&decided)
+            {
+                (doubts.laxer).insert(Reading::doubt(
+                    path,
+                    BALLOT,
+                    (path, "none"),
+                    (path, "propose.input"),
+                ));
+            }
+            if report.kind == Some(Kind::Proposal) && report.decided.is_none() {
+                let rivals = rivals
+                    .iter()
+                    .filter(|it| !proposed.contains(&*it.json) && is_known(it));
+                doubts
+                    .others
+                    .extend(rivals.map(|it| rival(it, "proposed value", "propose.input")));
+            }
+        }
+        let has_decision_kind = matches!(report.kind, Some(Kind::Decision | Kind::Read));
+        let is_certain =
+            |it: &Field<'_>| it.is_mapped() || reports::names_decision(it) && proposed.contains(&*it.json);
+        if !report.is_denied && (has_decision_kind || report.decided.is_some()) {
+            let competes = |it: &&&Field<'_>| {
+                report.decided.as_ref().is_none_or(|chosen| {
+                    let is_equal_rank = reports::names_decision(it) && !chosen.is_mapped();
+                    it.json != chosen.json && (!is_certain(chosen) || is_equal_rank)
+                })
+            };
+            let rivals = rivals.iter().filter(competes);
+            doubts
+                .others
+                .extend(rivals.map(|it| rival(it, "decided value", "read.output")));
+        }
+        if report.decided.is_some() {
+            for field in &report.objections {
+                let content = format!("{}:{}", field.column.path, field.text());
+                (doubts.laxer).insert(Reading::doubt(
+                    &content,
+                    DENIAL,
+                    (&content, "info"),
+                    (&content, "ok"),
+                ));
+            }
+            if is_open && report.name.is_some() && !report.is_result && is_message(report, &addresses) {
+                (doubts.laxer).insert(Reading::doubt(name, MESSAGES, (name, "skip"), (name, "decide")));
+            }
+        } else if report.is_empty_decision() && mapping.meaning("read", "absent").is_none() {
+            let (literal, absent) = (("read.result", "decision"), ("read.absent", "null"));
+            doubts
+                .stricter
+                .insert(Reading::doubt("null", EMPTY, literal, absent));
+        }
+    }
+    doubts
+}
+
+fn rival(field: &Field<'_>, role: &'static str, ours: &str) -> Reading {
+    let path = &field.column.path;
+    Reading::doubt(path, role, (path, ours), (path, "none"))
+}
+
+/// Whether nothing is known about a field.
+fn is_anonymous(field: &Field<'_>) -> bool {
+    let is_other_role = field.column.guess.is_some_and(|role| role != Role::Function);
+    field.is_free() && !is_other_role && Purpose::of(&field.column.name) == Purpose::Unknown
+}
+
+fn may_be_address(field: &&Field<'_>) -> bool {
+    let is_participant = matches!(field.likely_role(), Some(Role::Process | Role::Node));
+    !field.is_null() && (is_participant || is_anonymous(field) || decree::is_endpoint(&field.column.name))
+}
+
+/// The fields that share a content with another field, as the sender and the receiver share the names of the nodes.
+fn address_paths(reports: &[Report]) -> FxHashSet<&str> {
+    let (mut first_columns, mut shared) = (FxHashMap::default(), FxHashSet::default());
+    for field in reports
+        .iter()
+        .flat_map(|it| &it.row.fields)
+        .filter(may_be_address)
+    {
+        let columns = [
+            *first_columns.entry(&field.json).or_insert(&field.column),
+            &field.column,
+        ];
+        // Small numbers are equal by chance.
+        let is_name = field.json.starts_with('"') || columns.iter().any(|it| decree::is_endpoint(&it.name));
+        if columns[0].path != columns[1].path && is_name {
+            shared.extend(columns.map(|it| it.path.as_str()));
+        }
+    }
+    shared
+}
+
+/// Whether a line names a sender and a receiver.
+fn is_message(report: &Report, addresses: &FxHashSet<&str>) -> bool {
+    let is_shared = |field: &&&Field<'_>| addresses.contains(&*field.column.path);
+    let fields = report.row.fields.iter().filter(may_be_address);
+    let fields = Vec::from_iter(fields.filter(|it| !is_anonymous(it) || is_shared(&it)));
+    fields.len() > 1 && fields.iter().any(|it| decree::is_endpoint(&it.column.name))
+        || FxHashSet::from_iter(fields.iter().filter(is_shared).map(|it| &it.json)).len() > 1
+}
