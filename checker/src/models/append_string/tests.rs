@@ -106,8 +106,8 @@ fn a_non_string_argument_is_rejected() {
 
 #[test]
 fn a_lost_append_among_thousands_has_a_verified_counterexample() {
-    let quoted = Vec::from_iter((0..2000).map(|number| format!("\"{number},\"")));
-    let text = String::from_iter((0..2000).filter(|it| *it != 77).map(|it| format!("{it},")));
+    let quoted = Vec::from_iter((0..2000).map(|number| format!("\"<{number}>\"")));
+    let text = String::from_iter((0..2000).filter(|it| *it != 77).map(|it| format!("<{it}>")));
     let mut lines = Vec::new();
     for more in &quoted {
         lines.extend([event(1, "invoke", "append", more), event(1, "ok", "append", more)]);
@@ -119,7 +119,7 @@ fn a_lost_append_among_thousands_has_a_verified_counterexample() {
     let analysis = analysis(&Vec::from_iter(lines.iter().map(String::as_str)));
     let violation = &analysis.violations[0];
     assert!(
-        violation.sentence.contains("\"77,\"") && violation.shrink.verified,
+        violation.sentence.contains("<77>") && violation.shrink.verified,
         "{violation:?}"
     );
 }
