@@ -529,7 +529,7 @@ mod tests {
     #[test]
     fn hidden_commands_ignore_the_file() {
         let directory = Directory::new("nonsense = 1\n");
-        let words = ["harness", "tied", "--die-with", "1", "--", "true"].map(OsString::from);
+        let words = ["harness", "agent", "--directory", "/tmp"].map(OsString::from);
         assert!(super::resolve(&Cli::command(), &words).is_ok());
         assert!(directory.resolve(&["list"]).is_err());
     }

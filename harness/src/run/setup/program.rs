@@ -144,6 +144,9 @@ mod tests {
         std::fs::write(first.join("db"), "abc").unwrap();
         std::os::unix::fs::symlink(first.join("db"), second.join("linked")).unwrap();
         let path = format!("{}:{}", second.display(), first.display());
+        assert_eq!(find_program(&command("db", &path)), None, "it is not executable");
+        let executable = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+        std::fs::set_permissions(first.join("db"), executable).unwrap();
         let file = find_program(&command("db", &path)).unwrap();
         assert_eq!(file, first.join("db"), "a directory is not a program");
         assert_eq!(find_program(&command("first/db", &path)), None);
