@@ -2,7 +2,7 @@
 //! histories.
 //!
 //! Sequential objects implement [`Checker`] through `objects`, and lists of anomalies through [`anomalies`].
-//! [`Model`] is the public handle of a definition. No module here knows a particular model.
+//! [`Model`] names a definition. Its variants are all that the modules here know of particular models.
 //!
 //! Read next: [`definition`] for the declarations, [`handle`] for the steps of a check.
 

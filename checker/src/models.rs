@@ -1,5 +1,6 @@
 //! The built-in models. Each directory declares its models in `definition.rs`: names, functions, results,
-//! inference, kinds of violation, and the checker. Models that share their code share a directory.
+//! inference, kinds of violation, and the checker. Models that share their code share a directory. A new
+//! model also gets a variant in `model/variant.rs`, and an arm below.
 //!
 //! Read next: `unique_ids` for a short sequential object, `echo` for a short list of anomalies.
 

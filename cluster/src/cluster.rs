@@ -102,7 +102,7 @@ pub struct ClusterSpec {
     pub seed: u64,
     /// Arguments appended to the command of every node.
     pub extra_args: Vec<String>,
-    /// Gives each node adjustable clocks; see [`crate::clock`].
+    /// Gives each node adjustable clocks; see `clock`.
     pub clocks: Option<crate::ClockScope>,
     /// The machines of the nodes, and their network. The caller must have entered the sandbox if the site
     /// needs it, or else have started the reaper.

@@ -38,7 +38,7 @@ mod kernel;
 mod limit;
 mod listening;
 pub mod log;
-mod machine;
+pub mod machine;
 pub mod network;
 mod node_files;
 mod pod;

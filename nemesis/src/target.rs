@@ -15,7 +15,7 @@ pub enum Target {
     Majority,
     /// Every node.
     All,
-    /// The node that is the primary when the fault begins; see [`crate::role`].
+    /// The node that is the primary when the fault begins; see `role`.
     Primary,
     /// The node with this name.
     Node(String),

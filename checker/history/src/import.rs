@@ -1,7 +1,7 @@
 //! Imports histories from other programs, which may use other names, value types or event orders.
 //!
 //! The importer does not guess: if a file has two readings that could give different verdicts, the error
-//! names the option that selects one. Files that this project wrote are read unchanged. [`crate::read`] has
+//! names the option that selects one. Files that this project wrote are read unchanged. `read` has
 //! the file formats.
 
 mod source;

@@ -1,7 +1,7 @@
 //! JSON Schema of one line of a history file.
 //!
 //! The lines that a run writes conform to the schema, and other recorders can validate their output against
-//! it. The schema cannot express rules across lines (a completion needs an invocation); [`crate::read`]
+//! it. The schema cannot express rules across lines (a completion needs an invocation); `read`
 //! checks those rules.
 
 #![expect(dead_code, reason = "of `Line` only the schema is used")]

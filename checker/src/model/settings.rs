@@ -9,7 +9,7 @@ pub enum Algorithm {
     /// The fastest known algorithm for the model and its operations.
     #[default]
     Best,
-    /// The general search ([`crate::search::frontier`]), as a cross-check. It may reach a limit where the
+    /// The general search (`search::frontier`), as a cross-check. It may reach a limit where the
     /// fastest algorithm does not.
     Search,
 }

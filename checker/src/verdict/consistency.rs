@@ -1,6 +1,6 @@
 //! The consistency models that can set the verdict of a check.
 
-/// The guarantee that a history of objects has to satisfy. [`crate::consistency`] has the definitions.
+/// The guarantee that a history of objects has to satisfy. `consistency` has the definitions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Consistency {
     /// One order explains all responses and respects real time.

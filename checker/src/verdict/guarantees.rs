@@ -1,4 +1,4 @@
-//! The weaker consistency models that an object still satisfies. [`crate::consistency`] has the definitions.
+//! The weaker consistency models that an object still satisfies. `consistency` has the definitions.
 
 use history::text::stretch as duration;
 use serde::{Deserialize, Serialize};

@@ -31,7 +31,7 @@ pub enum Shape {
     Shards,
     /// Cuts each directed link with probability 0.5.
     RandomLinks,
-    /// The node that is the primary when the fault begins, against all others; see [`crate::role`].
+    /// The node that is the primary when the fault begins, against all others; see `role`.
     Primary,
     /// Some nodes and all clients against the other nodes.
     Clients,

@@ -1,6 +1,6 @@
 //! Decodes every line of a JSON Lines file and discards the result.
 //!
-//! This is the minimum work that any reader has to do. `harness bench` uses it as a baseline for the time to
+//! This is the minimum work that any reader has to do. `measure checker` uses it as a baseline for the time to
 //! read and check a history. Only invalid JSON is rejected; the real reader is `json_lines`.
 
 use super::scan::Scanner;
