@@ -9,7 +9,7 @@
 //! fault.
 //!
 //! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the transitions; `reset`
-//! and `private_files` for rounds; `named_paths` for the user's files in `/tmp`;
+//! for rounds; `private_files` for the user's files;
 //! `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
 //! where a node runs.
 
@@ -51,11 +51,11 @@ pub use idle::Tick;
 pub use launchers::RunningProgram;
 pub use lifecycle::NodeState;
 pub use loopback_calls::LoopbackCall;
-pub use named_paths::protect_named_paths;
 pub use outcome::{
     EndedBy, Killed, Paused, PowerLost, Resumed, SlowStart, Started, Terminated, UnexpectedExit,
 };
 pub use primary::{NotPrimary, PrimaryAnswer};
+pub use private_files::{FILES_DIR, forbid_changes};
 pub use virtual_time::VirtualClocks;
 
 use crate::access::{self, Access};
@@ -65,11 +65,12 @@ use crate::network::{Addressing, Network};
 use crate::node_files::NodeFiles;
 use crate::threads::lock;
 use crate::tracer::Tracer;
+use crate::view::{Method, View};
 use descriptor::{NodeInfo, ReadyProbe, System};
 use disk::{DiskSpec, LossPolicy};
-use named_paths::NamedPaths;
 use node::{Node, SharedFiles};
 
+use crate::machine::local::guard::Guard;
 use crate::machine::{NodeClock, NodeDisk};
 use crate::site::Site;
 use regex::bytes::Regex as LinePattern;
@@ -134,12 +135,14 @@ struct Shared {
     is_set_up: AtomicBool,
     /// Whether [`Cluster::finish_setup`] has succeeded.
     is_setup_finished: AtomicBool,
-    private_files: Mutex<Option<private_files::PrivateFiles>>,
-    named_paths: NamedPaths,
+    view: Arc<View>,
+    observation: Mutex<Option<private_files::Observation>>,
+    /// For client programs, probes and hooks, if nothing can redirect their changes.
+    client_guard: Option<Guard>,
     shims: crate::process::Shims,
     skips_shims: AtomicBool,
     node_files: Arc<NodeFiles>,
-    /// Translates the addresses of client programs, probes and hooks outside a private view.
+    /// Translates the addresses and paths of client programs, probes and hooks that are not observed.
     translator: Option<Tracer>,
     /// Held for reading by each start of several nodes, which goes on even if its caller has given up.
     starts: Arc<tokio::sync::RwLock<()>>,
@@ -166,10 +169,12 @@ impl Cluster {
             spec.site
                 .start_network(&spec.system, &layout, spec.addressing, spec.seed)?,
         );
-        let copies = named_paths::create_copies(&network)?;
+        std::fs::create_dir_all(&dir).map_err(Error::directory(&dir))?;
+        let real_dir = dir.canonicalize().map_err(Error::directory(&dir))?;
+        let method = Method::choose(&spec.system, &network, &real_dir)?;
         let files = SharedFiles {
             run_dir: &dir,
-            copies: copies.as_ref(),
+            method: &method,
         };
         let nodes: Vec<Node> = (1..)
             .zip(access::create(&spec.system, &layout, &network, &dir)?)
@@ -178,14 +183,16 @@ impl Cluster {
             })
             .collect::<Result<_, _>>()?;
         drop(create_machine);
-        let named_paths = NamedPaths::new(&spec, &dir, &nodes, copies)?;
+        let view = private_files::create_view(method.clone(), &spec.system, &real_dir, &nodes)?;
+        let client_guard = match method {
+            Method::Guard => Guard::start("a hook or a client", view.real_directories().to_vec())
+                .context("cannot protect your files")?,
+            _ => None,
+        };
         let data = nodes.iter().map(|node| node.dir.join("data"));
-        let node_files = Arc::new(NodeFiles::new(
-            data,
-            named_paths.copies().map(|it| it.root().to_owned()),
-        ));
+        let node_files = Arc::new(NodeFiles::new(data, method));
         let (exit_sender, exits) = unbounded_channel();
-        let translator = Some(translations::of_clients(&network, &nodes, &named_paths))
+        let translator = Some(translations::of_clients(&network, &nodes, &view))
             .filter(|it| it.is_needed())
             .map(Tracer::start_translator)
             .transpose()
@@ -203,8 +210,9 @@ impl Cluster {
             may_finish_at_first_start: std::sync::OnceLock::new(),
             is_set_up: AtomicBool::new(false),
             is_setup_finished: AtomicBool::new(false),
-            private_files: Mutex::default(),
-            named_paths,
+            view: Arc::new(view),
+            observation: Mutex::default(),
+            client_guard,
             node_files,
             translator,
             starts: Arc::default(),
@@ -212,11 +220,7 @@ impl Cluster {
             next_probe: tokio::sync::Notify::new(),
         });
         shared.reset_hooks();
-        if shared.named_paths.needs_mounts() {
-            shared.show_view()?;
-        } else {
-            shared.trace_clients(None, None);
-        }
+        shared.show_view()?;
         Ok(Cluster {
             shared,
             exits: Mutex::new(Some(exits)),
@@ -663,7 +667,7 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         self.shared.kill_all();
-        self.shared.named_paths.close();
+        self.shared.close_view();
     }
 }
 

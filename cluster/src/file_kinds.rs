@@ -27,19 +27,6 @@ pub fn is_lock_name(path: &Path) -> bool {
     has_extension(path, &["lock", "lck", "pid"]) || path.as_os_str().as_encoded_bytes().ends_with(b"-shm")
 }
 
-/// How to keep a program from changing a file that has no private view.
-pub fn remedy_for_write(path: &Path) -> &'static str {
-    let is_below = |dir: &str| path.iter().any(|name| name == dir);
-    if is_below("go-build") || is_below("go") && is_below("telemetry") {
-        r#"instead of `go run`, write build = "go build -o server ." in the descriptor, and start {dir}/server"#
-    } else if is_below(".npm") {
-        r#"write env = { npm_config_cache = "/tmp/npm" } in [node]"#
-    } else {
-        "each node has its own {data} and /tmp, so write there, or make that path a symbolic link into /tmp; a compiler \
-         belongs into the key `build`"
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

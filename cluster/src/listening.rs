@@ -10,7 +10,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
 use std::os::fd::RawFd;
+use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 /// Maximum number of file descriptors inspected per process.
 const DESCRIPTORS_MAX: usize = 10_000;
@@ -121,15 +123,35 @@ fn served_address(socket: &Socket) -> Option<SocketAddr> {
 /// The paths at which a process has bound Unix sockets. `entry` is its directory in `/proc`.
 pub fn unix_paths(entry: &Path) -> BTreeSet<PathBuf> {
     let own: BTreeSet<String> = sockets(entry).map(|(_, inode)| inode).collect();
+    let bound = bound_unix_sockets(entry).into_iter();
+    bound
+        .filter_map(|(inode, path)| own.contains(&inode).then_some(path))
+        .collect()
+}
+
+/// The paths at which the machine's programs had bound Unix sockets at the first call. The sandbox hides these programs, so
+/// that call has to come before it.
+pub fn unix_paths_of_machine() -> &'static [PathBuf] {
+    static PATHS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
+        let bound = bound_unix_sockets(Path::new("/proc/self")).into_iter();
+        let paths = BTreeSet::from_iter(bound.map(|(_, path)| path)).into_iter();
+        let sockets = paths.filter(|path| path.metadata().is_ok_and(|it| it.file_type().is_socket()));
+        sockets.flat_map(fs::canonicalize).collect()
+    });
+    &PATHS
+}
+
+/// The inodes and the absolute paths of the Unix sockets in the network namespace of a process.
+fn bound_unix_sockets(entry: &Path) -> Vec<(String, PathBuf)> {
     let table = fs::read(entry.join("net/unix")).unwrap_or_default();
-    let path_of_own = |line: &str| {
+    let parse = |line: &str| {
         let (fields, path) = line.split_at(line.find(" /")?);
-        own.contains(fields.split_ascii_whitespace().nth(6)?)
-            .then(|| PathBuf::from(&path[1..]))
+        let inode = fields.split_ascii_whitespace().nth(6)?;
+        Some((inode.to_owned(), PathBuf::from(&path[1..])))
     };
     String::from_utf8_lossy(&table)
         .lines()
-        .filter_map(path_of_own)
+        .filter_map(parse)
         .collect()
 }
 

@@ -15,7 +15,7 @@ use crate::error::Error;
 use crate::files::utf8;
 use crate::process::{OnExit, Process, ProcessSpec};
 use crate::sandbox::Needs;
-use crate::tracer::paths::Copies;
+use crate::view::Method;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables, System};
 use disk::DiskSpec;
 use std::fmt::Debug;
@@ -69,7 +69,8 @@ pub(crate) trait Machine: Debug + Send + Sync {
         Ok(())
     }
 
-    /// Shows later processes the files of this mount namespace, or else the real files. The node must be down.
+    /// Shows later processes the files of this mount namespace, or else the machine's. The node must be down, and needs
+    /// this call before its first start.
     fn use_view(&self, _mounts: Option<Arc<OwnedFd>>) -> Result<(), Error> {
         Ok(())
     }
@@ -104,6 +105,11 @@ pub(crate) trait Machine: Debug + Send + Sync {
     /// The guard of a local node that has neither namespaces nor a tracer.
     fn guard(&self) -> Option<&local::guard::Guard> {
         None
+    }
+
+    /// The directories, without symbolic links, in which the node has to reach the real files.
+    fn real_directories(&self) -> Vec<PathBuf> {
+        Vec::new()
     }
 
     /// The real place of the private directories of a local node without namespaces.
@@ -146,8 +152,8 @@ pub(crate) struct MachineSpec<'a> {
     /// Path of the harness executable.
     pub harness: &'a Path,
     pub disk: Option<DiskSpec>,
-    /// The cluster's copies of named paths, if a tracer translates the paths of the node.
-    pub copies: Option<&'a Arc<Copies>>,
+    /// How the cluster protects the user's files.
+    pub method: &'a Method,
 }
 
 impl MachineSpec<'_> {

@@ -11,6 +11,7 @@ use crate::files::walk;
 use crate::threads::lock;
 use crate::tracer::caller::{RootDir, Target};
 use crate::tracer::file_calls::Effect;
+use crate::view::Method;
 use nix::fcntl::OFlag;
 use nix::libc;
 use std::collections::{BTreeMap, HashSet};
@@ -30,8 +31,7 @@ pub struct NodeFiles {
     /// The Python modules of programs whose node is unknown.
     unassigned: Mutex<Node>,
     shared_file: Mutex<Option<PathBuf>>,
-    /// The directory in which a tracer keeps the copies of named paths, below their absolute paths.
-    copies: Option<PathBuf>,
+    method: Method,
 }
 
 #[derive(Debug, Default)]
@@ -40,7 +40,6 @@ struct Node {
     data_before_work: Vec<Stamp>,
     is_working: bool,
     stores_state: bool,
-    state_in_view: Option<PathBuf>,
     /// The paths that the node has read, or tried to read, in any round.
     read: HashSet<PathBuf>,
     /// The files outside `{data}` that the node has written in this round, and the way to them.
@@ -54,7 +53,8 @@ struct Node {
 struct Written {
     /// The file system, because each node has its own `/tmp`.
     device: u64,
-    is_in_view: bool,
+    /// The path that programs know, if the file is a copy.
+    original: PathBuf,
     before_work: Option<Stamp>,
     has_changed: bool,
     is_rewritten: bool,
@@ -69,7 +69,7 @@ fn stamp(file: &Metadata) -> Option<Stamp> {
 }
 
 impl NodeFiles {
-    pub(crate) fn new(data: impl Iterator<Item = PathBuf>, copies: Option<PathBuf>) -> NodeFiles {
+    pub(crate) fn new(data: impl Iterator<Item = PathBuf>, method: Method) -> NodeFiles {
         NodeFiles {
             nodes: Mutex::new(
                 data.map(|data| Node {
@@ -80,12 +80,12 @@ impl NodeFiles {
             ),
             unassigned: Mutex::default(),
             shared_file: Mutex::default(),
-            copies,
+            method,
         }
     }
 
     /// Notes a call of a node, before the kernel executes it.
-    pub(crate) fn note(&self, node: usize, target: &Target, root: &Arc<RootDir>, is_in_view: bool) {
+    pub(crate) fn note(&self, node: usize, target: &Target, root: &Arc<RootDir>) {
         let (node, path, effect) = (&mut lock(&self.nodes)[node], &target.path, target.effect);
         node.note_bytecode(target);
         if is_runtime_file(path) || is_lock_name(path) {
@@ -97,7 +97,7 @@ impl NodeFiles {
         if (effect == Effect::Read || effect.opens_with(libc::O_RDWR) && !may_be_log)
             && node.read.len() < READ_PATHS_MAX
         {
-            node.read.insert(path.clone());
+            node.read.insert(self.method.original(path));
         }
         if effect == Effect::Remove {
             node.written.remove(path);
@@ -107,7 +107,7 @@ impl NodeFiles {
         {
             let written = node.written.entry(path.clone()).or_insert_with(|| Written {
                 device: target.parent.dev(),
-                is_in_view,
+                original: self.method.original(path),
                 before_work: target.file.as_ref().and_then(stamp),
                 ..Written::default()
             });
@@ -145,20 +145,16 @@ impl NodeFiles {
                     stamp_at(node.root.as_deref(), path).is_some_and(|now| Some(now) != written.before_work);
             }
             node.stores_state = node.has_state() || node.scan_data() != node.data_before_work;
-            let in_view = node
-                .state()
-                .find(|(_, it)| it.is_in_view)
-                .map(|(path, _)| path.clone());
-            node.state_in_view = node.state_in_view.take().or(in_view);
         }
         let mut seen = HashSet::new();
         let mut state = nodes.iter().flat_map(|node| {
             let files = node.written.iter();
-            files
-                .filter(|(path, it)| it.has_changed && nodes.iter().any(|reader| reader.read.contains(*path)))
+            files.filter(|(_, it)| {
+                it.has_changed && nodes.iter().any(|reader| reader.read.contains(&it.original))
+            })
         });
-        if let Some((path, _)) = state.find(|(path, written)| !seen.insert((*path, written.device))) {
-            self.note_shared_file(self.original(path));
+        if let Some((_, written)) = state.find(|(path, written)| !seen.insert((*path, written.device))) {
+            self.note_shared_file(written.original.clone());
         }
     }
 
@@ -174,7 +170,12 @@ impl NodeFiles {
     /// See [`crate::Cluster::uncompiled_directories`]. `own` has the directories of the program itself.
     pub(crate) fn uncompiled_directories(&self, own: &[PathBuf]) -> Vec<PathBuf> {
         // The reads of these programs may be untraced, so all modules of their directories count.
-        let unassigned = Vec::from_iter(lock(&self.unassigned).compiled.iter().map(|it| self.original(it)));
+        let unassigned = Vec::from_iter(
+            lock(&self.unassigned)
+                .compiled
+                .iter()
+                .map(|it| self.method.original(it)),
+        );
         let entries = unassigned
             .iter()
             .filter_map(|it| it.read_dir().ok())
@@ -184,22 +185,16 @@ impl NodeFiles {
         let listed = entries.map(|it| it.path()).filter(|path| is_source(path));
         let nodes = lock(&self.nodes);
         let compiled = nodes.iter().flat_map(|it| &it.compiled);
-        let compiled: HashSet<PathBuf> = compiled.map(|it| self.original(it)).collect();
+        let compiled: HashSet<PathBuf> = compiled.map(|it| self.method.original(it)).collect();
         let read = nodes
             .iter()
             .filter(|it| !it.compiled.is_empty())
             .flat_map(|it| &it.read);
         let sources = read
             .filter(|path| is_source(path))
-            .map(|path| self.original(path))
+            .cloned()
             .filter(|path| path.parent().is_some_and(|it| compiled.contains(it)));
         bytecode::directories_to_compile(sources.chain(listed).collect(), own)
-    }
-
-    /// The user's path for a path that may lead into the copies of named paths.
-    fn original(&self, path: &Path) -> PathBuf {
-        let original = self.copies.as_ref().and_then(|root| path.strip_prefix(root).ok());
-        Path::new("/").join(original.unwrap_or(path))
     }
 
     /// Whether the node has stored state in any round so far.
@@ -210,13 +205,6 @@ impl NodeFiles {
     /// Adopts from another cluster of the same system that a node stores state.
     pub fn note_stored_state(&self, node: usize) {
         lock(&self.nodes)[node].stores_state = true;
-    }
-
-    /// A file with state in the private view. Under timed faults, that file is real.
-    pub fn state_in_view(&self) -> Option<PathBuf> {
-        lock(&self.nodes)
-            .iter()
-            .find_map(|node| node.state_in_view.clone())
     }
 
     /// The first file in which several nodes have kept their state.
@@ -259,14 +247,9 @@ impl Node {
         }
     }
 
-    fn state(&self) -> impl Iterator<Item = (&PathBuf, &Written)> {
-        self.written
-            .iter()
-            .filter(|(path, it)| it.has_changed && (it.is_rewritten || self.read.contains(*path)))
-    }
-
     fn has_state(&self) -> bool {
-        self.stores_state || self.state().next().is_some()
+        let is_state = |it: &Written| it.has_changed && (it.is_rewritten || self.read.contains(&it.original));
+        self.stores_state || self.written.values().any(is_state)
     }
 
     fn scan_data(&self) -> Vec<Stamp> {
@@ -303,7 +286,10 @@ mod tests {
             ("node.pid", &[Effect::Read, REWRITE], true, (false, false)),
         ] {
             let dir = tempfile::tempdir().unwrap();
-            let files = NodeFiles::new(["n1", "n2"].map(|node| dir.path().join(node)).into_iter(), None);
+            let files = NodeFiles::new(
+                ["n1", "n2"].map(|node| dir.path().join(node)).into_iter(),
+                Method::RealFiles,
+            );
             let path = dir.path().join(name);
             if is_working {
                 files.begin_work();
@@ -311,7 +297,7 @@ mod tests {
             for effect in effects {
                 let (root, target) = own_target(&path, *effect);
                 let root = Arc::new(root);
-                (0..2).for_each(|node| files.note(node, &target, &root, false));
+                (0..2).for_each(|node| files.note(node, &target, &root));
             }
             std::fs::write(&path, "new").unwrap();
             files.begin_work();

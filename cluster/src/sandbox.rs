@@ -6,7 +6,7 @@
 //! process in turn dies with the outside process. This needs no privileges and changes nothing on the
 //! machine.
 //!
-//! The sandbox is not a security boundary: programs inside can read and write the user's files.
+//! The sandbox is not a security boundary: programs inside can read the user's files, and can undo their [`crate::View`].
 //!
 //! Inside, each node gets further namespaces, which separate the nodes as if they were on different machines.
 //!
@@ -99,6 +99,7 @@ pub fn enter_as(ids: Ids) -> Result<Side, SandboxError> {
     let identity = Identity::current().map_err(SandboxError::io("read /proc/self/uid_map"))?;
     let (may_proceed, start_signal) = std::io::pipe().map_err(SandboxError::io("create a pipe"))?;
     remember_privilege();
+    crate::listening::unix_paths_of_machine();
     let previous_signals = outside::block_signals().map_err(SandboxError::io("block signals"))?;
     match kernel::clone_process(NAMESPACES) {
         Err(error) => {

@@ -1,28 +1,33 @@
-//! A private view of the user's files, in which a reset discards every change.
+//! The private view: nodes, hooks and client programs read the user's files, but cannot change them.
 //!
-//! The view is a mount namespace with an overlay on each *root*: at first the project, the working directory and the
-//! home directory. Changes go to a *layer* in the run's directory. The harness only ever deletes layers, so no signal and no full
-//! disk can make it harm a real file.
+//! A cluster has one view from its first start to its last read, and a reset discards every change. With namespaces, the view
+//! is a mount namespace with an overlay on each *root*, whose changes go to a *layer* in the run's directory. All other mounts
+//! are read-only. The harness only ever deletes layers, so no signal and no full disk can make it harm a real file. Without
+//! namespaces, tracers redirect the changes to [copies](crate::tracer::paths::Copies).
 //!
-//! The tracers report each call that names a file. A call that would change a real file is held, and the next reset adds
-//! a root for that file. A call that an overlay would treat differently is held too, and ends the use of the view.
+//! For stepped rounds and for `doctor`, the view is also *observed*: tracers report each call that names a file. A call that
+//! needs a further root is held, and the next reset adds that root. A call that an overlay would treat differently is held too,
+//! and ends the run.
 //!
-//! Read next: `layout` for the roots, `layer` for the mounts, `storage` for the place of the layers, `limits` for the
-//! differences from real files, `inputs` for changes by other programs, `appends` for large logs. `named_overlays` uses the
-//! same mounts for the named paths in `/tmp`, in all phases of a run.
+//! Read next: `method` for the choice between mounts and copies, `layout` for the roots, `layer` for the mounts, `storage` for
+//! the place of the layers, `limits` for the differences from real files, `inputs` for changes by other programs, `appends` for
+//! large logs, `changes` for what the run keeps.
 
 mod appends;
+mod changes;
 mod inputs;
 mod layer;
 mod layout;
 mod limits;
-mod named_overlays;
+mod method;
+mod mount_table;
 mod storage;
 
 pub use layout::ViewLayout;
-pub(crate) use named_overlays::NamedOverlays;
+pub(crate) use limits::is_permitted;
+pub(crate) use method::{Method, REMEDY};
 
-use crate::file_kinds::{is_log_name, is_runtime_file, remedy_for_write};
+use crate::file_kinds::is_runtime_file;
 use crate::files::remove;
 use crate::threads::lock;
 use crate::tracer::caller::{Caller, Target};
@@ -31,45 +36,50 @@ use appends::Appends;
 use history::text::visible;
 use inputs::Inputs;
 use layer::Layer;
+use mount_table::MountTable;
 use std::collections::BTreeSet;
 use std::fs::Metadata;
+use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use storage::Storage;
+use storage::{MEMORY_MIB_MAX, Storage};
 use tokio::sync::watch;
 
-const REAL_CHANGES_MAX: usize = 1000;
-
-/// Why the programs cannot go on in the private view.
+/// Why a call in an observed view is held.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ViewError {
     /// A program needs this path. After the next reset, the view includes it.
     #[error("the private view of the files does not include {} yet", shown(.0))]
     Incomplete(PathBuf),
-    /// No private view can serve the programs.
+    /// The programs can go on only without the observation, and so without steps.
     #[error("{0}")]
-    Impossible(String),
+    Unobservable(String),
+    /// No private view can serve the programs.
+    #[error("{0}; {REMEDY}")]
+    Unserved(String),
 }
 
-/// The private view of one cluster; see [`crate::Cluster::begin_private_view`].
+/// The private view of one cluster.
 #[derive(Debug)]
 pub struct View {
-    run: PathBuf,
+    method: Method,
+    /// The directories that the view leaves as they are. The first is the run's.
+    real: Vec<PathBuf>,
     /// The real directories that a reset empties.
     emptied: Vec<PathBuf>,
     state: Mutex<State>,
-    /// The first error since the last reset. [`ViewError::Impossible`] stays.
+    /// The first error. A reset removes [`ViewError::Incomplete`], and only [`ViewError::Unserved`] outlasts the observation.
     error: watch::Sender<Option<ViewError>>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct State {
     layout: ViewLayout,
-    /// The current mounts, or the reason why there are none.
-    layer: Result<Layer, String>,
-    storage: Result<Storage, String>,
+    /// These two exist only for [`Method::Mounts`], until the view is closed.
+    layer: Option<Layer>,
+    storage: Option<Storage>,
     /// Whether the mounts no longer fit the layout or the real files.
     is_stale: bool,
     /// The files that programs have created elsewhere in the run's directory.
@@ -80,18 +90,8 @@ struct State {
     memory_bytes: u64,
     meeting_point: Option<PathBuf>,
     unsupported_call: Option<String>,
-    is_enforced: bool,
-    /// The real files that programs have changed, if they may do that.
-    real_changes: Option<BTreeSet<PathBuf>>,
-}
-
-/// A regular file that programs have changed.
-pub(crate) struct ChangedFile {
-    pub path: PathBuf,
-    /// The path by which the harness reaches the file.
-    pub content: PathBuf,
-    /// The old length of a large file that programs have only appended to, or else zero.
-    pub old_length: u64,
+    /// Whether the view decides about the calls that tracers report.
+    is_observed: bool,
 }
 
 /// The kind of file system that a path is on.
@@ -104,54 +104,63 @@ enum Place {
 }
 
 impl View {
-    /// Creates a view for the run in this directory. With `inherited`, the view begins like another cluster's view,
-    /// or is an error.
-    ///
-    /// If the machine allows no overlay, the view has no roots, and still serves programs that write only to `emptied`.
+    /// `named` has the directories that the descriptor names. For `real` and `emptied`, see the fields. No path has symbolic
+    /// links.
     pub(crate) fn new(
-        run: &Path,
+        method: Method,
+        named: &[PathBuf],
+        real: Vec<PathBuf>,
         emptied: Vec<PathBuf>,
-        project: &Path,
-        inherited: Option<ViewLayout>,
-        memory_bytes: Option<u64>,
-    ) -> Result<View, ViewError> {
-        let expected = inherited.as_ref().map(|layout| layout.granted.clone());
-        let mut state = State {
-            layout: inherited.unwrap_or_else(|| ViewLayout::new(project, run)),
-            layer: Err(String::new()),
-            storage: Storage::create(run, ".layers", memory_bytes).map_err(|error| error.to_string()),
-            is_stale: false,
-            strays: BTreeSet::new(),
-            inputs: Inputs::default(),
-            appends: Appends::default(),
-            memory_bytes: 0,
-
-            meeting_point: None,
-            unsupported_call: None,
-            is_enforced: true,
-            real_changes: None,
-        };
-        state.mount(run, &emptied);
-        if expected.is_some_and(|expected| expected != state.layout.granted) {
-            let reason = state
-                .layer
-                .err()
-                .unwrap_or_else(|| "it has other overlays".to_owned());
-            return Err(ViewError::Impossible(format!(
-                "its private view of the files differs from the first cluster's view: {reason}"
-            )));
+    ) -> io::Result<View> {
+        let mut state = State::default();
+        if let Method::Mounts = method {
+            state.layout = ViewLayout::new(named, &real, &MountTable::read(&real[0])?);
+            state.storage = Some(Storage::create(&real[0])?);
+            state.mount(&real)?;
         }
         Ok(View {
-            run: run.to_owned(),
+            method,
+            real,
             emptied,
             state: Mutex::new(state),
             error: watch::Sender::new(None),
         })
     }
 
+    pub(crate) fn method(&self) -> &Method {
+        &self.method
+    }
+
+    pub(crate) fn real_directories(&self) -> &[PathBuf] {
+        &self.real
+    }
+
+    /// Begins to decide about calls, in new mounts. With `inherited`, these are like another cluster's, or an error.
+    pub(crate) fn begin_observation(&self, inherited: Option<ViewLayout>) -> io::Result<()> {
+        let state = &mut *lock(&self.state);
+        let expected = inherited.as_ref().map(|layout| layout.granted.clone());
+        if let Some(layout) = inherited {
+            state.layout = layout;
+        }
+        state.is_observed = true;
+        state.mount(&self.real)?;
+        if expected.is_some_and(|expected| expected != state.layout.granted) {
+            return Err(io::Error::other("it has other overlays than the first cluster"));
+        }
+        Ok(())
+    }
+
+    /// Holds no further call. The mounts change at the next reset.
+    pub(crate) fn end_observation(&self) {
+        let state = &mut *lock(&self.state);
+        state.is_stale |= std::mem::take(&mut state.is_observed);
+        // Nothing would notice a read of their holes.
+        state.layout.placeholders.clear();
+    }
+
     /// The mount namespace. It is valid until a reset returns true.
     pub(crate) fn mounts(&self) -> Option<Arc<OwnedFd>> {
-        Some(Arc::clone(&lock(&self.state).layer.as_ref().ok()?.mounts))
+        Some(Arc::clone(&lock(&self.state).layer.as_ref()?.mounts))
     }
 
     /// What a further cluster needs to begin with the same files.
@@ -162,20 +171,22 @@ impl View {
     /// Decides about a call. A rename or a link has two targets.
     pub(crate) fn decide(&self, caller: &Caller, targets: &[Target]) -> Decision {
         let state = &mut *lock(&self.state);
-        if !state.is_enforced {
+        if !state.is_observed {
             return Decision::Proceed;
         }
         let admitted = targets
             .iter()
             .try_for_each(|target| self.admit(state, caller, target));
         let admitted = admitted.and_then(|()| match (targets, &state.layer) {
-            ([old, new], Ok(layer)) => limits::check_move(caller, old, new, layer).map_err(beyond_limits),
+            ([old, new], Some(layer)) => limits::check_move(caller, old, new, layer).map_err(beyond_limits),
             _ => Ok(()),
         });
         match admitted {
             Ok(()) => Decision::Proceed,
             // A runtime does without a file that it cannot write.
-            Err(ViewError::Impossible(_)) if targets.iter().all(|it| is_runtime_file(&it.path)) => {
+            Err(ViewError::Unobservable(_) | ViewError::Unserved(_))
+                if targets.iter().all(|it| is_runtime_file(&it.path)) =>
+            {
                 Decision::Deny
             }
             Err(error) => {
@@ -188,24 +199,34 @@ impl View {
 
     fn admit(&self, state: &mut State, caller: &Caller, target: &Target) -> Result<(), ViewError> {
         let path = &target.path;
-        match (place_of(target, state.layer.as_ref().ok()), &state.layer) {
-            (Place::Layer, Ok(layer)) => {
+        match (place_of(target, state.layer.as_ref()), &state.layer) {
+            (Place::Layer, Some(layer)) => {
                 if limits::is_channel(target) && !layer.has(path) {
                     state.layout.pass_through(path).map_err(beyond_limits)?;
                     return Err(ViewError::Incomplete(path.clone()));
                 }
                 let is_older = !layer.has(path);
+                // An overlay cannot copy the directory of another user, but that directory can be a root.
+                if is_older
+                    && target.is_changed()
+                    && limits::foreign_entry(target, layer).is_some()
+                    && self.extend(&mut state.layout, path) == Ok(true)
+                {
+                    return Err(ViewError::Incomplete(path.clone()));
+                }
                 state.inputs.note(caller, target, is_older);
                 if target.is_changed() {
                     limits::check_change(target, layer).map_err(beyond_limits)?;
                 }
                 state.appends.note(target, is_older, &mut state.layout)?;
-                if let (Ok(storage), true) = (&state.storage, is_older && target.is_changed()) {
+                if let (Some(storage), true) = (&state.storage, is_older && target.is_changed()) {
                     limits::check_copy(target, storage).map_err(beyond_limits)?;
                 }
                 Ok(())
             }
-            (Place::Real, _) if path.starts_with(&self.run) || self.is_emptied(path) => {
+            (Place::Real, _)
+                if self.real.iter().any(|dir| path.starts_with(dir)) || self.is_emptied(path) =>
+            {
                 if target.is_changed()
                     && target.file.is_none()
                     && !self.is_emptied(path)
@@ -228,34 +249,36 @@ impl View {
         if !(target.is_changed() && limits::is_permitted(target)) {
             return Ok(());
         }
-        if let Some(changes) = &mut state.real_changes {
-            if changes.len() < REAL_CHANGES_MAX && !is_runtime_file(path) {
-                changes.insert(path.clone());
-            }
-            return Ok(());
-        }
-        let covered = match &state.layer {
-            Ok(layer) => layer
-                .refusal(path)
-                .map_or_else(|| state.layout.cover(path, &self.run), Err),
-            Err(reason) => Err(reason.clone()),
+        let Some(layer) = &state.layer else {
+            return Err(ViewError::Unobservable(format!(
+                "a program changes {}, which is a real file outside {{data}}, so no reset could undo that",
+                shown(path)
+            )));
         };
-        Err(match covered {
-            Ok(()) => ViewError::Incomplete(path.clone()),
-            Err(reason) => ViewError::Impossible(format!(
-                "a program changes {}, which is outside {{data}} and has no private view here ({reason}); {}",
-                shown(path),
-                remedy_for_write(path)
-            )),
-        })
+        let reason = match self.extend(&mut state.layout, path) {
+            Ok(true) => return Err(ViewError::Incomplete(path.clone())),
+            Ok(false) => layer.refusal(path),
+            Err(reason) => reason,
+        };
+        Err(ViewError::Unserved(format!(
+            "a program wanted to change {}, and was stopped, because that path has no private view ({reason})",
+            shown(path)
+        )))
+    }
+
+    /// See [`ViewLayout::cover`].
+    fn extend(&self, layout: &mut ViewLayout, file: &Path) -> Result<bool, String> {
+        let mounts = MountTable::read(&self.real[0]).map_err(|error| error.to_string())?;
+        layout.cover(file.parent().unwrap_or(file), &mounts)
     }
 
     fn is_emptied(&self, path: &Path) -> bool {
         self.emptied.iter().any(|dir| path.starts_with(dir))
     }
 
-    /// Discards all changes. Returns whether the view has new [mounts](View::mounts).
-    pub(crate) fn reset(&self) -> bool {
+    /// Discards all changes. Returns whether running programs have lost their view, which has new
+    /// [mounts](View::mounts) or new copies.
+    pub(crate) fn reset(&self) -> io::Result<bool> {
         let state = &mut *lock(&self.state);
         for stray in std::mem::take(&mut state.strays) {
             // A program may have removed the file, or replaced a directory above it with a link.
@@ -267,16 +290,21 @@ impl View {
             }
         }
         state.measure_memory();
-        if let Ok(layer) = &state.layer {
-            state.is_stale |= !layer.is_empty() || state.inputs.outside_change().is_some();
+        if let Some(layer) = &state.layer {
+            state.is_stale |= layer.has_changes() || state.inputs.outside_change().is_some();
         }
-        self.error
-            .send_modify(|error| drop(error.take_if(|it| matches!(it, ViewError::Incomplete(_)))));
-        let is_stale = state.is_stale;
-        if is_stale {
-            state.mount(&self.run, &self.emptied);
+        self.error.send_modify(|error| {
+            error.take_if(|it| match it {
+                ViewError::Incomplete(_) => true,
+                ViewError::Unobservable(_) => !state.is_observed,
+                ViewError::Unserved(_) => false,
+            });
+        });
+        match self.method.copies() {
+            Some(copies) => copies.reset(),
+            None if state.is_stale => state.mount(&self.real).map(|()| state.layer.is_some()),
+            None => Ok(false),
         }
-        is_stale
     }
 
     /// The first socket or pipe that the programs of another cluster would use too.
@@ -296,8 +324,8 @@ impl View {
     /// Whether a write may have failed only in the view.
     pub fn is_full(&self) -> bool {
         let state = lock(&self.state);
-        state.storage.as_ref().is_ok_and(Storage::is_full)
-            && state.layer.as_ref().is_ok_and(|it| !it.is_empty())
+        state.storage.as_ref().is_some_and(Storage::is_full)
+            && state.layer.as_ref().is_some_and(Layer::has_changes)
     }
 
     /// A real file that the programs have read, and that another program has changed meanwhile.
@@ -305,80 +333,38 @@ impl View {
         lock(&self.state).inputs.outside_change().map(shown)
     }
 
-    /// The largest file that programs have written since the last reset, except logs, with the number of its new bytes.
-    pub fn largest_output(&self) -> Option<(String, u64)> {
-        let new_bytes = |it: ChangedFile| {
-            Some((
-                shown(&it.path),
-                it.content.metadata().ok()?.len().saturating_sub(it.old_length),
-            ))
-        };
-        self.changed_files()
-            .into_iter()
-            .filter(|it| !is_log_name(&it.path) && !is_runtime_file(&it.path))
-            .filter_map(new_bytes)
-            .max_by_key(|(_, bytes)| *bytes)
-    }
-
     /// The most memory that the changes of a round have taken. Zero for layers on a disk.
     pub(crate) fn memory_bytes(&self) -> u64 {
         lock(&self.state).measure_memory()
     }
 
-    /// The regular files that programs have changed.
-    pub(crate) fn changed_files(&self) -> Vec<ChangedFile> {
-        let state = lock(&self.state);
-        let changes = state.layer.iter().flat_map(Layer::changes);
-        let files = changes
-            .filter(|it| it.metadata.is_file())
-            .map(|it| (it.path, it.content));
-        let strays = state
-            .strays
-            .iter()
-            .filter(|path| path.symlink_metadata().is_ok_and(|it| it.is_file()));
-        files
-            .chain(strays.map(|path| (path.clone(), path.clone())))
-            .map(|(path, content)| ChangedFile {
-                old_length: state.appends.old_length(&path),
-                path,
-                content,
-            })
-            .collect()
-    }
-
-    /// Whether an overlay of the view takes the changes of a path.
-    fn covers(&self, path: &Path) -> bool {
-        lock(&self.state)
-            .layer
-            .as_ref()
-            .is_ok_and(|layer| layer.covers(path))
-    }
-
+    /// Whether the changes on a file system are in the view.
     pub(crate) fn is_layer(&self, device: u64) -> bool {
         lock(&self.state)
             .layer
             .as_ref()
-            .is_ok_and(|layer| layer.has_device(device))
+            .is_some_and(|layer| layer.has_device(device))
     }
 
-    /// Lets programs change the real files that the view does not cover, instead of waiting for a reset.
-    pub fn allow_real_changes(&self) {
-        lock(&self.state).real_changes.get_or_insert_default();
+    pub(crate) fn is_observed(&self) -> bool {
+        lock(&self.state).is_observed
     }
 
-    /// The real files that programs have changed since [`View::allow_real_changes`].
-    pub fn real_changes(&self) -> BTreeSet<PathBuf> {
-        lock(&self.state).real_changes.clone().unwrap_or_default()
-    }
-
-    pub(crate) fn protects_real_files(&self) -> bool {
+    /// Fails if the view could not take a change. The program was held or got an error, so the run can have no verdict.
+    pub(crate) fn check_changes(&self) -> Result<(), ViewError> {
+        if let Err(error @ ViewError::Unserved(_)) = self.check() {
+            return Err(error);
+        }
         let state = lock(&self.state);
-        state.is_enforced && state.real_changes.is_none()
-    }
-
-    /// Holds no further call.
-    pub(crate) fn stop_enforcing(&self) {
-        lock(&self.state).is_enforced = false;
+        // A stepped round is set aside instead.
+        if !state.is_observed && state.storage.as_ref().is_some_and(Storage::has_filled_memory) {
+            return Err(ViewError::Unserved(format!(
+                "the programs have written {MEMORY_MIB_MAX} MiB outside {{data}}, which is all that fits into memory; pass a \
+                 --store on a local disk"
+            )));
+        }
+        let refusal = self.method.copies().and_then(|copies| copies.refusal());
+        refusal.map_or(Ok(()), |reason| Err(ViewError::Unserved(reason)))
     }
 
     pub(crate) fn fail(&self, error: ViewError) {
@@ -402,38 +388,39 @@ impl View {
         error.clone().expect("there is an error")
     }
 
-    /// Deletes the layers. No program may run in the view afterwards.
+    /// Deletes the changes. No program may run in the view afterwards.
     pub(crate) fn close(&self) {
-        lock(&self.state).storage = Err("the view is closed".to_owned());
+        let state = &mut *lock(&self.state);
+        (state.layer, state.storage) = (None, None);
+        state.strays.clear();
+        self.method.copies().inspect(|copies| copies.discard());
     }
 }
 
 impl State {
-    fn mount(&mut self, run: &Path, emptied: &[PathBuf]) {
-        if let Ok(layer) = &self.layer {
-            layer.discard();
-        }
-        let temporary = emptied
-            .iter()
-            .map(PathBuf::as_path)
-            .filter(|dir| !dir.starts_with(run));
-        let real = Vec::from_iter(temporary.chain([run]));
-        self.layer = match &mut self.storage {
-            Ok(storage) => Layer::mount(storage, &self.layout, &real).map_err(|error| error.to_string()),
-            Err(reason) => Err(reason.clone()),
+    /// Does nothing without a storage.
+    fn mount(&mut self, real: &[PathBuf]) -> io::Result<()> {
+        let Some(storage) = &mut self.storage else {
+            return Ok(());
         };
-        self.layout.granted = self
-            .layer
-            .as_ref()
-            .ok()
-            .map(|it| (it.features, it.mounted_roots()));
+        self.layer.iter().for_each(Layer::discard);
+        // An observed view learns which sockets the programs use, because further clusters would use them too.
+        let sockets = if self.is_observed {
+            &[]
+        } else {
+            crate::listening::unix_paths_of_machine()
+        };
+        let layer = Layer::mount(storage, &self.layout, real, sockets)?;
+        self.layout.granted = Some((layer.features, layer.mounted_roots()));
+        self.layer = Some(layer);
         self.is_stale = false;
         self.appends = Appends::new(&self.layout);
         self.inputs.clear();
+        Ok(())
     }
 
     fn measure_memory(&mut self) -> u64 {
-        if self.storage.as_ref().is_ok_and(Storage::is_in_memory) {
+        if self.storage.as_ref().is_some_and(Storage::is_in_memory) {
             let changes = self.layer.iter().flat_map(Layer::changes);
             self.memory_bytes = self
                 .memory_bytes
@@ -470,7 +457,7 @@ fn real_device(path: &Path) -> Option<u64> {
 }
 
 fn beyond_limits(action: String) -> ViewError {
-    ViewError::Impossible(format!(
+    ViewError::Unserved(format!(
         "a program {action}, which the private view of the files does not support"
     ))
 }

@@ -45,7 +45,7 @@ use crate::run::monitors::agreement::AgreementMonitor;
 use anyhow::{Result, bail};
 use checker::{Capability, Consistency};
 use cluster::network::Addressing;
-use cluster::{Capabilities, Need, Placement, Site, StartError};
+use cluster::{Capabilities, Need, Placement, Site, StartError, ViewError};
 use descriptor::{NodeInfo, ServedBy, System};
 use futures_util::future::join_all;
 use missing_rules::MissingRules;
@@ -183,8 +183,10 @@ impl Target {
         let has_only_private_files =
             system.node.image.is_some() || systems::BUILT_IN.iter().any(|it| it.name == name);
         Ok(Target {
-            // Clock faults do not reach the nodes in a view.
-            views: PrivateViews::new(!has_only_private_files && !options.devices.contains(&Device::Clock)),
+            // Clock faults do not reach nodes that are observed.
+            views: PrivateViews::new(
+                !has_only_private_files && !system.real_files && !options.devices.contains(&Device::Clock),
+            ),
             addressing: Cell::new(placement.addressing(&system, &layout, uses_udp)?),
             needs_translation: Placement::need_for_translation(&system, &layout, uses_udp).is_some(),
             system,
@@ -247,17 +249,19 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
             failure => failure,
         },
     };
-    if let Some(error) = failure {
-        // The first attempt may have stopped in the middle of `choose_addressing`.
-        target.addressing.set(addressing);
-        report.begin_again();
-        report.warn(
-            &format!("the checks begin again on your real files, because {error}"),
-            &Evidence::default(),
-        );
-        Box::pin(check_once(target, report, &dir.join("real-files"), site)).await?;
+    match failure {
+        None => {}
+        Some(error @ ViewError::Unserved(_)) => report.fail(&error.to_string(), &Evidence::default()),
+        Some(error) => {
+            // The first attempt may have stopped in the middle of `choose_addressing`.
+            target.addressing.set(addressing);
+            report.begin_again();
+            report.note(&format!(
+                "the checks begin again without the tracer, because {error}"
+            ));
+            Box::pin(check_once(target, report, &dir.join("again"), site)).await?;
+        }
     }
-    target.views.report_real_changes(report);
     Ok(())
 }
 
@@ -327,6 +331,7 @@ async fn check_once(target: &Target, report: &mut Report, dir: &Path, site: &Sit
         None => report.note("skipped, because no workload passed"),
     }
     if working.is_some() {
+        target.views.release();
         stepped::check(target, &testbed, report);
         if let Some(lines) = lines {
             agreement::check(&lines.take(&testbed.cluster), report);

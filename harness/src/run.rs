@@ -83,7 +83,7 @@ async fn record(
         files.update_schedule(&timed.schedule);
         executed = testbed.run_load_and_faults(plan, &timed).await?;
         context.site.check_connections()?;
-        testbed.check_guards()?;
+        testbed.check_files()?;
         // 6. Save the faults as they happened.
         files.update_schedule(&executed.schedule);
         // 7. Resume or restart every node.
@@ -93,7 +93,7 @@ async fn record(
         // 9. Read every object through every node.
         testbed.run_final_ops(plan).await;
     }
-    testbed.check_guards()?;
+    testbed.check_files()?;
     // 10. Look for gaps in the descriptor while the nodes still run.
     let (server_messages, observations) = (testbed.server_messages(), testbed.observe(plan).await);
     // 11. Stop the nodes, unless the user wants to inspect them.

@@ -29,7 +29,14 @@ const ALLOWED: [(&str, &[&str]); 23] = [
     ("disk", &["history"]),
     (
         "cluster",
-        &["history", "descriptor", "disk", "protocols", "test-support"],
+        &[
+            "history",
+            "descriptor",
+            "disk",
+            "protocols",
+            "secrets",
+            "test-support",
+        ],
     ),
     ("images", &["history", "test-images", "test-support"]),
     ("test-images", &["images"]),

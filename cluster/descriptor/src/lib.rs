@@ -168,6 +168,9 @@ pub struct System {
     /// runs do not record the version.
     #[serde(default)]
     pub version_args: Vec<String>,
+    /// Lets nodes, hooks and client programs change your files, instead of a private view of them. Default: false.
+    #[serde(default)]
+    pub real_files: bool,
     /// Values for {settings.name} anywhere in the descriptor. `--set name=value` overrides a value.
     #[serde(default)]
     pub settings: BTreeMap<String, String>,
@@ -196,9 +199,6 @@ pub struct System {
     /// Text of the descriptor. Empty if there is none.
     #[serde(skip)]
     pub text: String,
-    /// All strings in that text, with the values of its settings.
-    #[serde(skip)]
-    pub strings: Vec<String>,
     /// The supporting files of an embedded descriptor, such as its client program, as (path below `{dir}`,
     /// contents).
     #[serde(skip)]
@@ -446,7 +446,6 @@ impl System {
         }
         Ok(System {
             text: text.to_owned(),
-            strings: settings.strings_in(text),
             dir: dir.to_owned(),
             proto_schema,
             secrets,

@@ -109,22 +109,6 @@ impl Settings {
         }
         replace(text, &values).map(Cow::Owned)
     }
-
-    /// The strings of a valid descriptor, after the substitution.
-    pub(super) fn strings_in(&self, text: &str) -> Vec<String> {
-        let document = self.fill(text).ok().and_then(|filled| filled.parse().ok());
-        let mut open = Vec::from_iter(document.map(toml::Value::Table));
-        let mut strings = Vec::new();
-        while let Some(value) = open.pop() {
-            match value {
-                toml::Value::String(string) => strings.push(string),
-                toml::Value::Array(values) => open.extend(values),
-                toml::Value::Table(table) => open.extend(table.into_iter().map(|(_, value)| value)),
-                _ => {}
-            }
-        }
-        strings
-    }
 }
 
 /// The table with this name, which is created if necessary. `None` if the key has another type.

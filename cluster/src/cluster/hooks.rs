@@ -287,7 +287,10 @@ impl Shared {
         let status = describe_status(output.status);
         match String::from_utf8_lossy(&output.stderr).lines().last() {
             _ if output.status.success() => Ok(output.stdout),
-            Some(line) => Err(failure!("{status}: {line}")),
+            Some(line) => Err(match self.view.method().explain_failure(&[line.to_owned()]) {
+                Some(hint) => failure!("{status}: {line}; {hint}"),
+                None => failure!("{status}: {line}"),
+            }),
             None => Err(Error::new(status)),
         }
     }

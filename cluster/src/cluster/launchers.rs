@@ -64,9 +64,12 @@ impl Cluster {
     pub fn running_programs(&self, node: &str) -> Vec<RunningProgram> {
         let process = self.node(node).lock().process.clone();
         let read = |entry: PathBuf| {
-            let words = std::fs::read(entry.join("cmdline")).ok()?;
-            let words = String::from_utf8_lossy(&words);
+            // In the middle of an exec, a process has its new executable, but no arguments yet.
             let executable = entry.join("exe").read_link().ok()?;
+            let words = std::fs::read(entry.join("cmdline"))
+                .ok()
+                .filter(|it| !it.is_empty())?;
+            let words = String::from_utf8_lossy(&words);
             Some(RunningProgram {
                 identity: (entry, executable),
                 words: words

@@ -17,7 +17,8 @@ use crate::process::python::LineBuffering;
 use crate::process::{End, Exit, Process, ProcessSpec, Program, ProgramSpec, describe_status};
 use crate::site::MachineFactory;
 use crate::threads::lock;
-use crate::tracer::paths::{Copies, PROBE_TAG};
+use crate::tracer::paths::PROBE_TAG;
+use crate::view::Method;
 use descriptor::{CommandLine, NodeInfo, NodeRecipe, PrimaryProbe, TLS_DIRECTORY};
 use std::collections::BTreeMap;
 use std::io;
@@ -57,7 +58,7 @@ pub struct Node {
 #[derive(Clone, Copy)]
 pub struct SharedFiles<'a> {
     pub run_dir: &'a Path,
-    pub copies: Option<&'a Arc<Copies>>,
+    pub method: &'a Method,
 }
 
 /// The mutable state of a node: its phase, its process, and data that persists between starts.
@@ -185,7 +186,7 @@ impl Node {
             number,
             node_count: spec.nodes.len(),
             run_dir: shared.run_dir,
-            copies: shared.copies,
+            method: shared.method,
             dir: &dir,
             harness: &spec.harness,
             disk: spec.disks.map(|disks| disks.for_node(number)),

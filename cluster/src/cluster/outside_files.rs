@@ -37,6 +37,7 @@ impl Cluster {
         let process = node.lock().process.clone();
         let members = process.map(|it| it.members()).unwrap_or_default();
         let open = members.iter().flat_map(|it| written_files(it));
+        let open = open.map(|path| self.shared.view.method().original(&path));
         let mut paths = Vec::from_iter(open.filter(is_outside));
         if paths.is_empty() {
             paths.extend(named_directories(&node.programs().command).filter(is_outside));

@@ -1,120 +1,129 @@
-//! Gives the programs of a cluster a private view of the files, so that a reset reaches everything that they write.
+//! Gives the programs of a cluster their private view of the files, and observes them in it.
 //!
-//! A node in an image gets a new container instead. All other programs are traced: by their virtual clock, or else by
-//! an observer. `file_reports` passes their calls to the view and to [`NodeFiles`].
+//! A node in an image has a container instead. During an observation, all other programs are traced: by their virtual clock,
+//! or else by an observer. `file_reports` passes their calls to the view and to [`NodeFiles`].
 
 mod file_reports;
 
 use super::node::Node;
 use super::reset::program_files;
 use super::{Cluster, Shared, translations};
-use crate::error::{Context, Error, failure};
-use crate::file_kinds::is_runtime_file;
+use crate::error::{Context, Error};
 use crate::files::{copy_sparse, walk};
 use crate::kernel::trace::Tracing;
+use crate::machine::local::guard::Guard;
 use crate::node_files::NodeFiles;
 use crate::threads::lock;
 use crate::tracer::Tracer;
-use crate::tracer::paths::Copies;
-use crate::view::{View, ViewError, ViewLayout};
+use crate::view::{Method, View, ViewError, ViewLayout};
+use descriptor::System;
 use file_reports::FileReports;
 use std::fs::File;
-use std::io::{self, Seek, SeekFrom};
-use std::os::fd::OwnedFd;
+use std::io;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+/// The directory that keeps the changes in the view, in a run and beside a finding.
+pub const FILES_DIR: &str = "files";
+
+const CONTEXT: &str = "cannot give the programs a private view of the files";
+
 #[derive(Debug)]
-pub struct PrivateFiles {
+pub struct Observation {
     reports: Arc<FileReports>,
     /// One for all programs, or one for each endpoint if they translate. The last serves the clients.
     observers: Vec<Tracer>,
 }
 
-impl Drop for PrivateFiles {
-    fn drop(&mut self) {
-        self.reports.view.close();
+/// Creates the view of a cluster. `run` has no symbolic links.
+pub fn create_view(method: Method, system: &System, run: &Path, nodes: &[Node]) -> Result<View, Error> {
+    let needs = || nodes.iter().filter_map(|node| node.machine.needs());
+    let mut named = vec![PathBuf::from(&system.dir)];
+    named.extend(needs().flat_map(|it| it.entries.clone()));
+    let mut real = vec![run.to_owned()];
+    for dir in nodes.iter().flat_map(|node| node.machine.real_directories()) {
+        if !real.contains(&dir) {
+            real.push(dir);
+        }
     }
+    let emptied = nodes
+        .iter()
+        .flat_map(|node| [Some(node.dir.as_path()), node.machine.temporary_dir()])
+        .chain([method.copies().map(|it| it.root())]);
+    let emptied = emptied.filter_map(|dir| dir?.canonicalize().ok()).collect();
+    View::new(method, &named, real, emptied).context(CONTEXT)
+}
+
+/// Keeps a program that runs outside any cluster from changing files, as long as the result lives. `None` if this machine
+/// cannot do that.
+pub fn forbid_changes(command: &mut std::process::Command) -> Option<impl Send + use<>> {
+    let guard = Guard::start("a program", Vec::new()).ok()??;
+    guard.tracing.apply_to(command);
+    Some(guard)
 }
 
 impl Cluster {
-    /// Gives all later nodes, hooks and client programs a private view of the files, whose changes each
-    /// [reset](Cluster::reset) discards. `inherited` is the layout of the run's first cluster, for a further cluster.
-    /// `memory_bytes` is the memory that the cluster may use, in case the changes cannot go to the disk.
+    /// Traces the calls of all later nodes, hooks and client programs that name a file. `inherited` is the layout of the run's
+    /// first cluster, for a further cluster.
     ///
-    /// All nodes must be down. The view needs [`crate::Need::VirtualTime`], and clock faults do not reach the nodes
-    /// until [`Cluster::end_private_view`].
+    /// All nodes must be down. This needs [`crate::Need::VirtualTime`], and clock faults do not reach the nodes until
+    /// [`Cluster::end_observation`].
     ///
     /// # Errors
     /// If a tracer cannot be started, a node cannot be isolated, or the view would differ from `inherited`.
-    pub fn begin_private_view(
-        &self,
-        inherited: Option<ViewLayout>,
-        memory_bytes: Option<u64>,
-    ) -> Result<(), Error> {
-        let (nodes, run) = (&self.shared.nodes, self.directory());
-        let run = run.canonicalize().map_err(Error::directory(run))?;
-        let emptied = nodes
-            .iter()
-            .flat_map(|node| [Some(node.dir.as_path()), node.machine.temporary_dir()]);
-        let emptied = emptied.chain([self.shared.named_paths.copies().map(Copies::root)]);
-        let emptied = emptied.filter_map(|dir| dir?.canonicalize().ok()).collect();
-        let view = View::new(
-            &run,
-            emptied,
-            Path::new(&self.system().dir),
-            inherited,
-            memory_bytes,
-        )
-        .map_err(|error| failure!("{error}"))?;
+    pub fn observe_files(&self, inherited: Option<ViewLayout>) -> Result<(), Error> {
+        let Shared { nodes, view, .. } = &*self.shared;
+        view.begin_observation(inherited).context(CONTEXT)?;
         let data = nodes.iter().map(|node| node.dir.join("data")).collect();
-        let reports = Arc::new(FileReports::new(view, Arc::clone(&self.shared.node_files), data));
+        let reports = Arc::new(FileReports::new(
+            Arc::clone(view),
+            Arc::clone(&self.shared.node_files),
+            data,
+        ));
         let translations = translations::of_nodes(nodes)
             .filter(|it| it.is_needed())
             .cloned()
-            .chain([translations::of_clients(
-                self.network(),
-                nodes,
-                &self.shared.named_paths,
-            )]);
+            .chain([translations::of_clients(self.network(), nodes, view)]);
         let observers =
             translations.map(|translation| Tracer::start_observer(&reports.serve(None)?, translation));
         let observers = observers
             .collect::<io::Result<_>>()
             .context("cannot trace the nodes")?;
-        *lock(&self.shared.private_files) = Some(PrivateFiles { reports, observers });
+        *lock(&self.shared.observation) = Some(Observation { reports, observers });
         self.shared.show_view()
     }
 
-    /// Resets the cluster, and lets later programs see the real files. Kills the client programs.
+    /// Resets the cluster, and observes no later program. Kills the client programs.
     ///
     /// # Errors
     /// As [`Cluster::reset`].
-    pub async fn end_private_view(&self) -> Result<(), Error> {
+    pub async fn end_observation(&self) -> Result<(), Error> {
+        self.stop_all().await;
+        self.shared.view.end_observation();
         self.reset().await?;
-        lock(&self.shared.private_files).take();
+        lock(&self.shared.observation).take();
         self.shared.show_view()
     }
 
     /// Lets the nodes keep the files of their last round, and holds none of their calls. No reset may follow.
     pub fn freeze_private_view(&self) {
-        if let Some(view) = self.shared.view() {
-            view.stop_enforcing();
-        }
+        self.shared.view.end_observation();
     }
 
-    /// Deletes the changes in the private view and in the named paths. Call this when no program will run again.
+    /// Copies the changes in the private view to [`FILES_DIR`], and deletes the view. Call this when no program will run again.
     pub fn close_private_view(&self) {
-        self.shared.named_paths.close();
-        if let Some(view) = self.shared.view() {
-            view.close();
-        }
+        self.shared.close_view();
     }
 
-    /// The private view of the files, if the cluster has one.
+    /// The files outside the run's directory and the nodes' own `/tmp` that programs have written since the last reset.
+    pub fn written_files(&self) -> Vec<PathBuf> {
+        self.shared.view.written_paths()
+    }
+
+    /// The private view of the files, while it is observed.
     pub fn view(&self) -> Option<Arc<View>> {
-        self.shared.view()
+        Some(Arc::clone(&lock(&self.shared.observation).as_ref()?.reports.view))
     }
 
     /// Checks that the private view holds no call.
@@ -122,7 +131,7 @@ impl Cluster {
     /// # Errors
     /// If a thread waits for ever, because its call would leave the view or exceed its limits.
     pub fn check_view(&self) -> Result<(), ViewError> {
-        self.shared.view().map_or(Ok(()), |view| view.check())
+        self.shared.view.check()
     }
 
     /// What stepped rounds have shown about the state of the nodes.
@@ -136,30 +145,11 @@ impl Cluster {
     /// # Errors
     /// If a copy cannot be written.
     pub fn copy_written_files(&self, to: &Path) -> io::Result<()> {
-        let Some(view) = self.shared.view() else {
-            return Ok(());
-        };
+        let view = &self.shared.view;
+        view.copy_changes(&to.join(FILES_DIR))?;
         let below = |dir: &Path, path: &Path| dir.join(path.strip_prefix("/").unwrap_or(path));
         // A running node may have removed the file meanwhile.
         let copy = |from: &Path, to: PathBuf| File::open(from).map_or(Ok(()), |file| copy_sparse(file, &to));
-        for changed in view
-            .changed_files()
-            .iter()
-            .filter(|it| !is_runtime_file(&it.path))
-        {
-            let to = below(&to.join("files"), &changed.path);
-            match File::open(&changed.content) {
-                Ok(mut file) if (1..=file.metadata()?.len()).contains(&changed.old_length) => {
-                    to.parent().map(std::fs::create_dir_all).transpose()?;
-                    file.seek(SeekFrom::Start(changed.old_length))?;
-                    io::copy(
-                        &mut file,
-                        &mut File::create_new(to.with_added_extension("appended"))?,
-                    )?;
-                }
-                _ => copy(&changed.content, to)?,
-            }
-        }
         for (index, node) in self.shared.nodes.iter().enumerate() {
             let (to, mut own) = (to.join("nodes").join(&node.name), program_files(&node.dir)?);
             own.push(node.dir.join("data"));
@@ -169,7 +159,9 @@ impl Cluster {
                 }
             }
             let dir = node.dir.canonicalize()?;
-            let is_temporary = |path: &Path, device| !view.is_layer(device) && !path.starts_with(&dir);
+            let is_temporary = |path: &Path, device| {
+                !view.is_layer(device) && view.method().original(path) == path && !path.starts_with(&dir)
+            };
             for (path, file) in self.node_files().written(index, is_temporary) {
                 copy_sparse(file, &below(&to, &path))?;
             }
@@ -179,46 +171,51 @@ impl Cluster {
 }
 
 impl Shared {
-    pub(super) fn view(&self) -> Option<Arc<View>> {
-        Some(Arc::clone(&lock(&self.private_files).as_ref()?.reports.view))
+    pub(super) fn close_view(&self) {
+        let to = self.spec.dir.join(FILES_DIR);
+        if let Err(error) = self.view.copy_changes(&to) {
+            tracing::warn!(
+                "cannot keep all files of the programs in {}: {error}",
+                to.display()
+            );
+        }
+        self.view.close();
     }
 
-    /// The socket to which the tracer of a node reports. `None` if the node is not in a private view.
+    /// The socket to which the tracer of a node reports. `None` if the node is not observed.
     pub(super) fn serve_file_calls(&self, node: &Node) -> Option<io::Result<UnixStream>> {
         if node.recipe(&self.spec).image.is_some() {
             return None;
         }
         Some(
-            lock(&self.private_files)
+            lock(&self.observation)
                 .as_ref()?
                 .reports
                 .serve(Some(node.number - 1)),
         )
     }
 
-    /// Chooses the tracer and the mounts of later client programs, probes and hooks. The tag tells the tracer their node.
-    pub(super) fn trace_clients(&self, observer: Option<&Tracing>, mounts: Option<&Arc<OwnedFd>>) {
-        let tracer = observer.or(self.translator.as_ref().map(|it| &it.tracing));
-        let tracing = tracer.cloned().or_else(|| self.named_paths.untraced_clients());
-        for node in &self.nodes {
-            *lock(&node.access.tracing) = tracing.clone().map(|tracing| Tracing {
-                mounts: mounts.cloned(),
-                ..tracing.tagged(node.number as u16)
-            });
-        }
-    }
-
-    /// Makes later programs start in the current mounts of the view, or on the real files if there is no view.
+    /// Makes later programs start in the current mounts of the view, and under their tracers.
     pub(super) fn show_view(&self) -> Result<(), Error> {
-        let mounts = self.named_paths.mount(self.view().as_deref())?;
+        let mounts = self.view.mounts();
         let observers = Vec::from_iter(
-            lock(&self.private_files)
+            lock(&self.observation)
                 .iter()
                 .flat_map(|it| &it.observers)
                 .map(|it| it.tracing.clone()),
         );
-        self.trace_clients(observers.last(), mounts.as_ref());
+        let of_clients = observers
+            .last()
+            .or(self.translator.as_ref().map(|it| &it.tracing))
+            .or(self.client_guard.as_ref().map(|it| &it.tracing))
+            .cloned()
+            .or_else(|| mounts.is_some().then(Tracing::unwatched));
         for node in &self.nodes {
+            // The tag tells the tracer which node a client program, a probe or a hook addresses.
+            *lock(&node.access.tracing) = of_clients.clone().map(|tracing| Tracing {
+                mounts: mounts.clone(),
+                ..tracing.tagged(node.number as u16)
+            });
             if let (Some(devices), None) = (node.machine.devices(), &node.recipe(&self.spec).image) {
                 *lock(&devices.observer) = observers.get(node.number - 1).or(observers.last()).cloned();
                 node.machine.use_view(mounts.clone())?;

@@ -33,12 +33,12 @@ impl Cluster {
     }
 
     /// Kills all nodes, and deletes their files, shared memory and queued packets. No fault may be active.
-    /// The next start behaves like a first start. See [`Cluster::begin_private_view`] for files in other places.
+    /// The next start behaves like a first start. Returns whether client programs have to start again too, because they
+    /// have lost their view of the files.
     ///
     /// # Errors
     /// If the data of a node cannot be deleted.
-    pub async fn reset(&self) -> Result<(), Error> {
-        let view = self.shared.view();
+    pub async fn reset(&self) -> Result<bool, Error> {
         self.stop_all().await;
         while tokio::time::timeout(ABANDONED_START_POLL, self.shared.starts.write())
             .await
@@ -49,15 +49,17 @@ impl Cluster {
         self.shared.nodes.iter().for_each(|node| node.watches.reset());
         self.shared.network.flush();
         self.shared.node_files.forget_round();
-        let (has_view, shared) = (view.is_some(), Arc::clone(&self.shared));
-        run_blocking(move || {
-            let has_new_view = view.is_some_and(|view| view.reset());
-            let needs_new_mounts = shared.named_paths.reset()?;
-            if has_new_view || needs_new_mounts {
-                shared.show_view()
-            } else {
-                Ok(())
+        let is_observed = self.view().is_some();
+        let shared = Arc::clone(&self.shared);
+        let has_new_view = run_blocking(move || {
+            let is_new = shared
+                .view
+                .reset()
+                .context("cannot reset the private view of the files")?;
+            if is_new {
+                shared.show_view()?;
             }
+            Ok::<_, Error>(is_new)
         })
         .await?;
         let resets = (0..self.nodes().len()).map(|index| {
@@ -67,7 +69,7 @@ impl Cluster {
                 node.forget_joins();
                 let members = Membership::all(&shared.layout);
                 node.restore_data(&shared.spec, &shared.network, &members)?;
-                if has_view {
+                if is_observed {
                     let values = node.values(&shared.network, &members);
                     node.machine
                         .change_version(node.recipe(&shared.spec), &values.variables())?;
@@ -87,7 +89,7 @@ impl Cluster {
         });
         try_join_all(resets).await?;
         self.shared.reset_hooks();
-        Ok(())
+        Ok(has_new_view)
     }
 
     /// The time of a node's last [reset](Cluster::reset), in nanoseconds on the run's clock; 0 before the first.

@@ -1,12 +1,12 @@
 //! What stands in for namespaces in a cluster, and where that has not sufficed.
 
 use super::Cluster;
-use super::named_paths::NamedPaths;
 use super::node::Node;
-use crate::error::Error;
+use crate::error::{Error, failure};
 use crate::network::{CLIENT, Network};
 use crate::tracer::Translation;
 use crate::tracer::paths::{NodeSockets, PathMap};
+use crate::view::View;
 
 pub(super) fn of_nodes(nodes: &[Node]) -> impl Iterator<Item = &Translation> {
     nodes
@@ -14,9 +14,9 @@ pub(super) fn of_nodes(nodes: &[Node]) -> impl Iterator<Item = &Translation> {
         .filter_map(|node| Some(&node.machine.devices()?.translation))
 }
 
-/// Client programs, probes and hooks have the machine's files, the cluster's copies of named paths, and the Unix sockets of
+/// Client programs, probes and hooks have the machine's files with the cluster's copies, and the Unix sockets of
 /// the nodes.
-pub(super) fn of_clients(network: &Network, nodes: &[Node], named_paths: &NamedPaths) -> Translation {
+pub(super) fn of_clients(network: &Network, nodes: &[Node], view: &View) -> Translation {
     let sockets = |node: &Node| NodeSockets {
         places: Vec::from_iter(
             node.machine
@@ -34,13 +34,10 @@ pub(super) fn of_clients(network: &Network, nodes: &[Node], named_paths: &NamedP
         router: network.router(CLIENT),
         paths: PathMap {
             nodes: nodes.iter().map(sockets).collect(),
-            kept: nodes
-                .iter()
-                .take(1)
-                .filter_map(|node| node.machine.needs())
-                .flat_map(|it| it.kept.clone())
-                .collect(),
-            ..named_paths.client_paths().cloned().unwrap_or_default()
+            kept: view.real_directories().to_vec(),
+            named: of_nodes(nodes).flat_map(|it| it.paths.named.clone()).collect(),
+            copies: view.method().copies().cloned(),
+            ..PathMap::default()
         },
         host_name: None,
     }
@@ -63,16 +60,16 @@ impl Cluster {
             .any(|node| node.lock().has_missed_hidden_entry)
     }
 
-    /// Checks that no program had to be stopped because it would have changed the user's files in `/tmp`.
+    /// Checks that no program had to be stopped because it would have changed the user's files.
     ///
     /// # Errors
-    /// Names the file and the remedy. The node's call has failed, so the run can have no verdict.
-    pub fn check_guards(&self) -> Result<(), Error> {
-        self.shared.named_paths.check()?;
-        self.shared
-            .nodes
-            .iter()
-            .filter_map(|node| node.machine.guard())
+    /// Names the file and the remedy. The program's call has failed, so the run can have no verdict.
+    pub fn check_files(&self) -> Result<(), Error> {
+        let shared = &self.shared;
+        shared.view.check_changes().map_err(|error| failure!("{error}"))?;
+        let of_nodes = shared.nodes.iter().filter_map(|node| node.machine.guard());
+        of_nodes
+            .chain(&shared.client_guard)
             .try_for_each(|guard| guard.check())
     }
 }

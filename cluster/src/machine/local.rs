@@ -18,20 +18,13 @@ use crate::probe::{self, Capability};
 use crate::process::{self, OnExit, Process, ProcessSpec};
 use crate::sandbox::{self, Files, HostName, Namespaces, Needs, SandboxError, TEMPORARY};
 use crate::threads::lock;
+use crate::view::Method;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables, host_files};
 use std::cell::OnceCell;
 use std::io;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-
-/// Parts of the texts of `EXDEV`, `EOVERFLOW`, `EBUSY` and `EROFS`, with which the overlay of a named path refuses a change.
-const OVERLAY_ERRORS: [&str; 4] = [
-    "cross-device",
-    "too large for",
-    "resource busy",
-    "read-only file system",
-];
 
 /// A node in the sandbox.
 #[derive(Debug)]
@@ -45,7 +38,8 @@ pub struct Local {
     network: Arc<OwnedFd>,
     /// The entries of the machine's `/tmp` and `/dev/shm` that the node sees.
     needs: Needs,
-    /// `None` until [`Machine::install`].
+    method: Method,
+    /// `None` until [`Machine::use_view`].
     namespaces: Mutex<Option<Arc<Namespaces>>>,
     user: Option<UserMaps>,
 }
@@ -60,6 +54,7 @@ impl Local {
             devices: Devices::new(spec, sandboxed.clocks)?,
             network: sandboxed.network,
             needs: initial_needs(spec, &paths),
+            method: spec.method.clone(),
             paths,
             namespaces: Mutex::default(),
             user: None,
@@ -69,7 +64,7 @@ impl Local {
     fn namespaces(&self) -> Arc<Namespaces> {
         lock(&self.namespaces)
             .clone()
-            .expect("`install` comes before the first start")
+            .expect("`use_view` comes before the first start")
     }
 }
 
@@ -99,14 +94,8 @@ impl Machine for Local {
         commands: &[&CommandLine],
     ) -> Result<(), Error> {
         complete_needs(&mut self.needs, recipe, variables, commands);
-        // A copy of the clock's directory would hide the changes of the clock from the node.
-        for directory in self.devices.clock.iter().flat_map(|clock| clock.directories()) {
-            if directory.machine.starts_with(sandbox::SHARED_MEMORY) {
-                self.needs.keep(&directory.machine);
-            }
-        }
         self.user = recipe.user.as_deref().map(maps_of_user).transpose()?;
-        self.use_view(None)
+        Ok(())
     }
 
     fn use_view(&self, view: Option<Arc<OwnedFd>>) -> Result<(), Error> {
@@ -139,19 +128,13 @@ impl Machine for Local {
     }
 
     fn explain_exit(&self, output: &[String]) -> Option<String> {
-        let is_refusal = |line: &&String| {
-            let line = line.to_lowercase();
-            OVERLAY_ERRORS.iter().any(|error| line.contains(error))
-        };
-        let mut refusals = output.iter().filter(is_refusal);
-        let is_named = |line: &String, entry: &Path| entry.to_str().is_some_and(|entry| line.contains(entry));
-        let entry =
-            refusals.find_map(|line| self.needs.protected_entries().find(|entry| is_named(line, entry)))?;
-        Some(format!(
-            "the nodes have a copy of {}, an overlay that does not allow this change; pass --network proxy, or let the \
-             program write to {{data}}",
-            entry.display()
-        ))
+        self.method.explain_failure(output)
+    }
+
+    fn real_directories(&self) -> Vec<PathBuf> {
+        // A copy of the clock's directory would hide the changes of the clock from the node.
+        let directories = self.devices.clock.iter().flat_map(|clock| clock.directories());
+        directories.flat_map(|it| it.machine.canonicalize()).collect()
     }
 
     fn disk(&self) -> Option<&dyn NodeDisk> {
@@ -176,8 +159,8 @@ fn initial_needs(spec: &MachineSpec<'_>, paths: &Paths) -> Needs {
         has_user: spec.recipe.user.is_some(),
         ..Needs::default()
     };
-    needs.keep(spec.run_dir);
-    needs.keep(Path::new(&paths.descriptor));
+    needs.show(spec.run_dir);
+    needs.show(Path::new(&paths.descriptor));
     needs.name([paths.harness.clone()]);
     needs
 }

@@ -158,16 +158,20 @@ impl Reaper {
         format!("{}.{node}", self.run)
     }
 
+    /// Creates the directory that the reaper will remove, and returns its path without symbolic links.
+    pub fn temporary_root(&self) -> io::Result<PathBuf> {
+        match fs::create_dir(&self.temporary_root) {
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
+            _ => self.temporary_root.canonicalize(),
+        }
+    }
+
     /// Creates an empty, world-writable temporary directory for a node.
     pub fn temporary_directory(&self, node: &str) -> io::Result<TemporaryDirectory> {
-        match fs::create_dir(&self.temporary_root) {
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
-            _ => {}
-        }
         // Another cluster in this process may have a node of the same name.
         static DIRECTORIES: AtomicU64 = AtomicU64::new(1);
         let number = DIRECTORIES.fetch_add(1, Ordering::Relaxed);
-        let directory = self.temporary_root.join(format!("{number}-{node}"));
+        let directory = self.temporary_root()?.join(format!("{number}-{node}"));
         fs::create_dir(&directory)?;
         let directory = TemporaryDirectory(directory);
         fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o1777))?;
@@ -199,6 +203,13 @@ impl Reaper {
 /// left to the reaper.
 #[derive(Debug)]
 pub(crate) struct TemporaryDirectory(pub PathBuf);
+
+impl TemporaryDirectory {
+    /// Leaves the directory to the reaper, and returns its path.
+    pub fn keep(self) -> PathBuf {
+        std::mem::take(&mut std::mem::ManuallyDrop::new(self).0)
+    }
+}
 
 impl Drop for TemporaryDirectory {
     fn drop(&mut self) {

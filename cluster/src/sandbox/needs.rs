@@ -1,8 +1,8 @@
 //! Which entries of the machine's `/tmp` and `/dev/shm` a node sees: those that its commands and its environment name.
 //!
-//! Naming a path lets a node read it. All changes go to copies, except in the [kept directories](Needs::kept).
+//! Naming a path only shows it to a node. The cluster's private view takes the changes.
 //!
-//! Read next: `private` for the mounts of a node, `crate::cluster::named_paths` for the copies of a cluster.
+//! Read next: `private` for the mounts of a node.
 
 use super::HostName;
 use std::collections::BTreeSet;
@@ -28,8 +28,6 @@ pub struct Needs {
     pub texts: Vec<String>,
     /// The entries directly in `/tmp` and `/dev/shm` that existed before the first start, and that `texts` name.
     pub entries: BTreeSet<PathBuf>,
-    /// The directories in there whose real files a node may change: the run's, the descriptor's and its clock's.
-    pub kept: Vec<PathBuf>,
     /// Whether the node's programs run as another user, who must then own the service directories.
     pub has_user: bool,
     /// The node's name. Without it, the node has the name of the machine.
@@ -46,9 +44,8 @@ impl Needs {
         self.texts.extend(texts);
     }
 
-    /// Lets the node read and change the real files in a directory. If that is `/tmp` itself, the node may only read the
-    /// files directly in it.
-    pub fn keep(&mut self, directory: &Path) {
+    /// Lets the node read a directory. If that is `/tmp` itself, the node sees only the files directly in it.
+    pub fn show(&mut self, directory: &Path) {
         let Ok(real) = fs::canonicalize(directory) else {
             return;
         };
@@ -56,15 +53,7 @@ impl Needs {
         for (top, _) in tops() {
             let files = files_beside_descriptor(&top, &real);
             self.entries.extend(files.iter().map(|name| top.join(name)));
-            if real.starts_with(&top) && real != top {
-                self.kept.push(real.clone());
-            }
         }
-    }
-
-    /// The entries that must not change. They may contain kept directories.
-    pub fn protected_entries(&self) -> impl Iterator<Item = &PathBuf> {
-        self.entries.iter().filter(|entry| !self.kept.contains(entry))
     }
 
     /// The entries of one directory, each with its place in the node's `private` directory.

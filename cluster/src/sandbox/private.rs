@@ -1,7 +1,7 @@
 //! Private `/tmp` and `/dev/shm`: fresh in-memory file systems that hide the machine's directories.
 //!
 //! Each contains only the entries that the node [needs](super::needs). Directories and large files are bind-mounted from
-//! the cluster's overlays, so the nodes share them. Each node gets its own copy of a small file.
+//! the cluster's private view, so the nodes share them. Each node gets its own copy of a small file.
 //!
 //! All functions change the mounts of the calling thread. Callers are `namespaces`, for each node, and
 //! [`crate::clock`], for the sandbox as a whole.

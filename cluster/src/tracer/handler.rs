@@ -63,9 +63,7 @@ impl StopHandler<'_> {
             clock: None,
             reports: None,
             saves: Saves::default(),
-            paths: translation
-                .router
-                .is_some()
+            paths: (translation.router.is_some() || translation.paths.changes_paths())
                 .then(|| Paths::new(translation.paths)),
             addresses: translation.router.map(Addresses::new),
             host_name: translation.host_name,
@@ -126,8 +124,10 @@ impl StopHandler<'_> {
                         let start = Registers::default().with_call(file_calls::FOREIGN_PROGRAM, &[]);
                         file_calls::report(view, tracee, &start);
                         return Ok(());
-                    } else if let Some(addresses) = &self.addresses {
-                        addresses.note_limit(Limit::ForeignProgram);
+                    } else if self.paths.is_some() {
+                        self.addresses
+                            .iter()
+                            .for_each(|it| it.note_limit(Limit::ForeignProgram));
                         return tracee.signal(nix::sys::signal::Signal::SIGKILL);
                     }
                 }
@@ -279,6 +279,9 @@ impl StopHandler<'_> {
         }
         match (decision, &mut self.addresses) {
             _ if syscalls::has_class(number, UNSUPPORTED) => Err(Errno::ENOSYS),
+            _ if number == sys::io_uring_setup && self.paths.as_ref().is_some_and(Paths::has_copies) => {
+                Err(Errno::ENOSYS)
+            }
             (Some(Decision::Deny), _) if number == sys::io_uring_setup => Err(Errno::ENOSYS),
             (Some(Decision::Deny), _) => Err(Errno::EROFS),
             (Some(Decision::Hold), _) => Ok(Some(Handled::Held)),

@@ -1,9 +1,10 @@
-//! Translates the paths in system calls, so that a node without namespaces has a private `/tmp`, `/dev/shm` and `/etc/hosts`.
+//! Translates the paths in system calls, so that a node without namespaces has a private `/tmp`, `/dev/shm` and `/etc/hosts`,
+//! and no program changes the user's files.
 //!
 //! Reads are translated too, and from the first call on. Otherwise a node would begin with the state of the user's own
 //! cluster. The kernel gets a copy of each new path, because the program's path may be constant or shared.
 //!
-//! Read next: `arguments` for the calls, `map` for the new paths, `copies` for the entries that a node names, `sockets` for
+//! Read next: `arguments` for the calls, `map` for the new paths, `copies` for the changed files, `sockets` for
 //! the Unix sockets of clients.
 
 mod arguments;
@@ -62,6 +63,11 @@ impl Paths {
             copies: Buffer::EMPTY,
             places: [None; 2],
         }
+    }
+
+    /// Whether the user's files are protected, so that a program must not hide its calls.
+    pub fn has_copies(&self) -> bool {
+        self.map.copies.is_some()
     }
 
     /// Call this after an exit or an exec.
@@ -160,7 +166,7 @@ impl Paths {
             path_bytes.min(SOCKET_PATH_BYTES),
         )?;
         let purpose = if number == sys::bind {
-            Use::Entry
+            Use::Create
         } else {
             Use::Read
         };
@@ -168,9 +174,16 @@ impl Paths {
         let is_new = match number {
             // An abstract socket.
             _ if path.is_empty() => false,
-            sys::bind => self.map.translate(lookup, &mut path)?,
+            sys::bind => self
+                .map
+                .translate(lookup, &mut path)
+                .map_err(|error| match error {
+                    Errno::EEXIST => Errno::EADDRINUSE,
+                    other => other,
+                })?,
             _ => self.map.find_socket(lookup, &mut self.socket_owners, &mut path)?,
         };
+        self.map.shorten(&mut path)?;
         if is_new && path.len() > SOCKET_PATH_BYTES {
             return Err(Errno::ENAMETOOLONG);
         }
@@ -245,10 +258,9 @@ impl Paths {
 /// The look-up for a path that is not an argument itself.
 fn lookup(thread: Tracee, directory: i32, purpose: Use, harness: Option<&UnixStream>) -> Lookup<'_> {
     let argument = PathArgument {
-        index: 0,
-        directory,
-        follows_link: purpose != Use::Entry,
         purpose,
+        may_create: purpose == Use::Create,
+        ..PathArgument::new(0, directory, purpose != Use::Create)
     };
     Lookup {
         thread,

@@ -17,7 +17,6 @@ const NAME_BYTES: usize = 65;
 #[derive(Debug, Clone, Default)]
 pub struct Translation {
     pub router: Option<Router>,
-    /// Needs a router.
     pub paths: PathMap,
     pub host_name: Option<String>,
 }
@@ -32,7 +31,7 @@ impl Translation {
     }
 
     pub fn is_needed(&self) -> bool {
-        self.router.is_some() || self.host_name.is_some()
+        self.router.is_some() || self.paths.changes_paths() || self.host_name.is_some()
     }
 
     /// The calls at which a program has to stop.
@@ -46,6 +45,9 @@ impl Translation {
         }
         if self.paths.copies.is_some() {
             calls.extend(paths::descriptor_calls());
+            // A router has these too, but not every program has a router.
+            calls
+                .extend([sys::bind, sys::connect, sys::io_uring_setup].map(|number| Call::work(number, &[])));
         }
         if self.host_name.is_some() {
             calls.push(Call::work(sys::uname, &[]));

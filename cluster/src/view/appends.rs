@@ -14,57 +14,39 @@ use std::path::{Path, PathBuf};
 /// A smaller file is copied faster than the nodes start again.
 const LARGE_BYTES: u64 = 1 << 20;
 
-/// The large real files that programs have only appended to since the last mount, with their old lengths.
+/// The placeholders of the current mounts, with their lengths.
 #[derive(Debug, Default)]
-pub struct Appends {
-    old_lengths: BTreeMap<PathBuf, u64>,
-    /// The placeholders of the current mounts.
-    placeholders: Vec<PathBuf>,
-}
+pub struct Appends(BTreeMap<PathBuf, u64>);
 
 impl Appends {
     pub fn new(layout: &ViewLayout) -> Appends {
         let length = |path: &PathBuf| Some((path.clone(), path.metadata().ok()?.len()));
-        Appends {
-            old_lengths: layout.placeholders.iter().filter_map(length).collect(),
-            placeholders: layout.placeholders.iter().cloned().collect(),
-        }
+        Appends(layout.placeholders.iter().filter_map(length).collect())
     }
 
     /// Notes a call below a root. `is_older` is true while the layer has no copy of the file.
     ///
     /// # Errors
     /// If the call has changed the layout, and has to be held.
-    pub fn note(
-        &mut self,
-        target: &Target,
-        is_older: bool,
-        layout: &mut ViewLayout,
-    ) -> Result<(), ViewError> {
+    pub fn note(&self, target: &Target, is_older: bool, layout: &mut ViewLayout) -> Result<(), ViewError> {
         let (path, effect) = (&target.path, target.effect);
-        let appends = effect.opens_with(libc::O_APPEND) && !effect.opens_with(libc::O_TRUNC);
-        let only_appends = appends && effect.opens_with(libc::O_WRONLY);
-        if self.placeholders.contains(path) && !only_appends {
+        let only_appends =
+            effect.opens_with(libc::O_APPEND | libc::O_WRONLY) && !effect.opens_with(libc::O_TRUNC);
+        let is_large = target.file.as_ref().is_some_and(|file| file.len() > LARGE_BYTES);
+        let has_room = layout.placeholders.len() + layout.whole_files.len() < PATHS_MAX;
+        if self.0.contains_key(path) && !only_appends {
             layout.placeholders.remove(path);
             layout.whole_files.insert(path.clone());
-            return Err(ViewError::Incomplete(path.clone()));
+        } else if only_appends && is_older && is_large && has_room && !layout.whole_files.contains(path) {
+            layout.placeholders.insert(path.clone());
+        } else {
+            return Ok(());
         }
-        let length = target.file.as_ref().map_or(0, |file| file.len());
-        if appends && is_older && length > LARGE_BYTES {
-            self.old_lengths.insert(path.clone(), length);
-            let has_room = layout.placeholders.len() + layout.whole_files.len() < PATHS_MAX;
-            if only_appends && has_room && !layout.whole_files.contains(path) {
-                layout.placeholders.insert(path.clone());
-                return Err(ViewError::Incomplete(path.clone()));
-            }
-        } else if !appends && target.is_changed() {
-            self.old_lengths.remove(path);
-        }
-        Ok(())
+        Err(ViewError::Incomplete(path.clone()))
     }
 
-    /// The number of bytes at the start of a file that are not worth keeping.
-    pub fn old_length(&self, path: &Path) -> u64 {
-        self.old_lengths.get(path).copied().unwrap_or(0)
+    /// The length of the hole at the start of a placeholder.
+    pub fn old_length(&self, path: &Path) -> Option<u64> {
+        self.0.get(path).copied()
     }
 }

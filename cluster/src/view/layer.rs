@@ -3,20 +3,23 @@
 //! A layer is a directory with a subdirectory for each root, named by the root's position. Nothing is ever unmounted
 //! from a view: a reset builds a new mount namespace, and the kernel frees the old one with its last process.
 
+use super::mount_table::MountTable;
 use super::storage::{Features, Storage, discard};
 use super::{ViewLayout, shown};
 use crate::files::{copy_permissions, path_of, walk};
 use crate::sandbox::{NONE, bind};
 use crate::threads::on_new_thread;
+use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::stat::Mode;
+use nix::sys::statvfs::statvfs;
 use nix::unistd::chdir;
 use std::fs::{self, File, Metadata, Permissions};
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
-use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -28,7 +31,12 @@ pub struct Layer {
     dir: PathBuf,
     /// Outer roots come before the roots inside them.
     overlays: Vec<Overlay>,
+    /// The entries that the harness has put into the layer.
+    initial: Vec<Stamp>,
 }
+
+/// Differs after a change of an entry.
+type Stamp = (PathBuf, u64, u64, i64);
 
 #[derive(Debug)]
 struct Overlay {
@@ -48,49 +56,46 @@ pub struct Change {
 }
 
 impl Layer {
-    /// The directories in `real` stay as they are. So does a root on which the kernel refuses an overlay.
-    pub fn mount(storage: &mut Storage, layout: &ViewLayout, real: &[&Path]) -> io::Result<Layer> {
+    /// The directories in `real` stay as they are; the first is the run's. All else is read-only, unless the kernel mounts
+    /// an overlay above it. `sockets` belong to running programs.
+    pub fn mount(
+        storage: &mut Storage,
+        layout: &ViewLayout,
+        real: &[PathBuf],
+        sockets: &[PathBuf],
+    ) -> io::Result<Layer> {
         let dir = storage.create_layer()?;
+        let table = MountTable::read(&real[0])?;
         on_new_thread(|| {
             enter_new_mounts(&dir)?;
+            real.iter().try_for_each(|path| bind(path, path))?;
+            // The layer has to be reached through its new mount, which stays writable.
+            chdir(&dir)?;
+            table
+                .writable()
+                .filter(|path| !real.iter().any(|it| path.starts_with(it)))
+                .try_for_each(make_read_only)?;
             // The overlays may hide all of these paths.
-            let pin = |path: &Path| open(path, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty());
-            let real = real
-                .iter()
-                .copied()
-                .chain(layout.channels.iter().map(PathBuf::as_path));
-            let real = Vec::from_iter(real.filter_map(|path| Some((path, pin(path).ok()?))));
-            let mut roots = Vec::from_iter(
-                layout
-                    .roots
-                    .iter()
-                    .enumerate()
-                    .map(|(index, root)| (root, index, pin(root))),
-            );
-            roots.sort_by_key(|(root, ..)| *root);
-            let overlays = Vec::from_iter(roots.into_iter().map(|(root, index, lower)| Overlay {
-                root: root.clone(),
-                name: index.to_string().into(),
-                device: lower.map_err(io::Error::from).and_then(|lower| {
-                    fill_layer(root, index, &path_of(&lower), layout)?;
-                    mount_overlay(root, index, &lower)
-                }),
-            }));
-            for (path, source) in real {
-                if overlays
-                    .iter()
-                    .any(|it| it.device.is_ok() && path.starts_with(&it.root))
-                {
-                    bind(&path_of(&source), path)?;
-                }
-            }
-            Ok(Layer {
+            let real = pin_all(real.iter().chain(&layout.channels));
+            let sockets = pin_all(sockets.iter().filter(|it| !layout.channels.contains(it)));
+            let mut layer = Layer {
                 mounts: Arc::new(File::open("/proc/thread-self/ns/mnt")?.into()),
                 features: storage.features,
                 dir,
-
-                overlays,
-            })
+                overlays: mount_overlays(layout, &table),
+                initial: Vec::new(),
+            };
+            for (path, source) in real.iter().filter(|(path, _)| layer.root_of(path).is_some()) {
+                bind(&path_of(source), path)?;
+            }
+            for (number, (path, socket)) in sockets.iter().enumerate() {
+                if layer.covers(path) && !real.iter().any(|(dir, _)| path.starts_with(dir)) {
+                    // The program may have removed its socket meanwhile.
+                    let _ = pass_through(path, socket, &layer.dir.join(format!("socket-{number}")));
+                }
+            }
+            layer.initial = layer.stamps().collect();
+            Ok(layer)
         })
     }
 
@@ -109,16 +114,15 @@ impl Layer {
     }
 
     /// Why a real file is not in the layer although it is below a root.
-    pub fn refusal(&self, path: &Path) -> Option<String> {
-        let overlay = self.overlay_of(path)?;
-        Some(match &overlay.device {
-            Ok(_) => "the program bypasses the overlay".to_owned(),
-            Err(error) => format!("cannot mount an overlay on {}: {error}", shown(&overlay.root)),
-        })
+    pub fn refusal(&self, path: &Path) -> String {
+        match self.overlay_of(path).map(|it| (&it.root, &it.device)) {
+            Some((root, Err(error))) => format!("cannot mount an overlay on {}: {error}", shown(root)),
+            _ => "an older file cannot change in a directory that has a mount point below it".to_owned(),
+        }
     }
 
     /// Whether an overlay takes the changes of a path.
-    pub fn covers(&self, path: &Path) -> bool {
+    fn covers(&self, path: &Path) -> bool {
         self.overlay_of(path).is_some_and(|it| it.device.is_ok())
     }
 
@@ -141,15 +145,20 @@ impl Layer {
         self.overlays.iter().flat_map(move |overlay| {
             walk(&self.dir.join(&overlay.name)).map(move |(below, metadata)| Change {
                 path: overlay.root.join(&below),
-
                 content: self.dir.join(&overlay.name).join(below),
                 metadata,
             })
         })
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.changes().next().is_none()
+    pub fn has_changes(&self) -> bool {
+        !self.stamps().eq(self.initial.iter().cloned())
+    }
+
+    fn stamps(&self) -> impl Iterator<Item = Stamp> {
+        self.changes().map(|Change { path, metadata, .. }| {
+            (path, metadata.ino(), metadata.len(), metadata.ctime_nsec())
+        })
     }
 
     pub fn discard(&self) {
@@ -164,6 +173,90 @@ pub fn enter_new_mounts(layer: &Path) -> io::Result<()> {
     // Disks that the harness mounts later propagate into this namespace, but not the other way.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     Ok(chdir(layer)?)
+}
+
+fn pin(path: &Path) -> io::Result<OwnedFd> {
+    Ok(open(path, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty())?)
+}
+
+/// Leaves out the paths that do not exist.
+fn pin_all<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Vec<(&'a Path, OwnedFd)> {
+    paths
+        .filter_map(|path| Some((path.as_path(), pin(path).ok()?)))
+        .collect()
+}
+
+fn make_read_only(mount_point: &Path) -> io::Result<()> {
+    // An ordinary user has to keep the other flags of the mount.
+    let locked = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
+    let remount = statvfs(mount_point).and_then(|found| {
+        let flags = MsFlags::from_bits_truncate(found.flags().bits()) & locked;
+        let flags = flags | MsFlags::MS_REMOUNT | MsFlags::MS_BIND | MsFlags::MS_RDONLY;
+        mount(NONE, mount_point, NONE, flags, NONE)
+    });
+    match remount {
+        Err(error @ (Errno::EPERM | Errno::EBUSY)) => Err(io::Error::other(format!(
+            "cannot make {} read-only: {error}",
+            shown(mount_point)
+        ))),
+        // Another mount hides this one, or programs cannot reach it either.
+        _ => Ok(()),
+    }
+}
+
+fn mount_overlays(layout: &ViewLayout, table: &MountTable) -> Vec<Overlay> {
+    let roots = layout.roots.iter().enumerate();
+    let mut roots = Vec::from_iter(roots.map(|(index, root)| (root, index, pin(root))));
+    roots.sort_by_key(|(root, ..)| *root);
+    let mount = |root: &Path, index, real: OwnedFd| {
+        fill_layer(root, index, &path_of(&real), layout)?;
+        if table.has_mount_below(root) {
+            mount_split(root, index, &path_of(&real))
+        } else {
+            mount_overlay(root, index, &real)
+        }
+    };
+    Vec::from_iter(roots.into_iter().map(|(root, index, real)| Overlay {
+        root: root.clone(),
+        name: index.to_string().into(),
+        device: real.and_then(|real| mount(root, index, real)),
+    }))
+}
+
+/// For a root with a mount below it, which the kernel refuses as the base of an overlay. The base is an imitation instead,
+/// and each entry is mounted over its imitation. So programs can add entries, and subdirectories can be roots.
+fn mount_split(root: &Path, index: usize, real: &Path) -> io::Result<u64> {
+    let base = PathBuf::from(format!("base-{index}"));
+    fs::create_dir(&base)?;
+    let mut names = Vec::new();
+    for entry in real.read_dir()?.flatten() {
+        let imitation = base.join(entry.file_name());
+        if let Ok(target) = fs::read_link(entry.path()) {
+            symlink(target, imitation)?;
+            continue;
+        } else if entry.file_type()?.is_dir() {
+            fs::create_dir(imitation)?;
+        } else {
+            File::create_new(imitation)?;
+        }
+        names.push(entry.file_name());
+    }
+    let device = mount_overlay(root, index, &pin(&base)?)?;
+    for name in names {
+        // Another program may have removed the entry.
+        let _ = bind(&real.join(&name), &root.join(&name));
+    }
+    Ok(device)
+}
+
+/// Lets programs connect to a real socket, through a symbolic link. A server can replace that link, but not a mount point.
+fn pass_through(path: &Path, socket: &OwnedFd, place: &Path) -> io::Result<()> {
+    File::create_new(place)?;
+    bind(&path_of(socket), place)?;
+    match fs::remove_file(path) {
+        Ok(()) => symlink(place, path),
+        Err(_) => bind(place, path),
+    }
 }
 
 /// Creates the subdirectory for a root, with the [placeholders](super::appends). `real` leads to the real root.

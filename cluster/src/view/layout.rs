@@ -1,17 +1,25 @@
 //! Chooses the directories that get an overlay.
+//!
+//! An ordinary user can have no overlay on `/`, and an overlay cannot copy the directories of other users. So each place that
+//! the user can write to needs a *root* of its own. A search finds these places before any program starts.
 
 use super::limits::has_known_owner;
+use super::mount_table::MountTable;
 use super::shown;
 use super::storage::Features;
-use nix::libc;
+use crate::tracer::caller::is_virtual;
 use nix::unistd::{AccessFlags, access};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
-use std::os::unix::fs::MetadataExt;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
-/// The most roots, the most sockets and pipes, and the most placeholders. Each new one costs a start of the nodes.
+/// The most sockets and pipes, and the most placeholders. Each new one costs a start of the nodes.
 pub const PATHS_MAX: usize = 16;
+/// The search ends at this many roots, because each reset mounts them again.
+const FOUND_ROOTS_MAX: usize = 48;
+/// The search reaches directories such as `/var/lib/NAME`.
+const DEPTH_MAX: usize = 3;
+const EXAMINED_MAX: usize = 10_000;
 
 /// What a private view has learned about a system, as plain data for further clusters.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,20 +37,49 @@ pub struct ViewLayout {
 }
 
 impl ViewLayout {
-    pub(super) fn new(project: &Path, run: &Path) -> ViewLayout {
-        let dirs = [
-            std::env::home_dir(),
-            std::env::current_dir().ok(),
-            Some(project.to_owned()),
-        ];
+    /// `named` has the directories that the descriptor names. The directories in `real` need no root.
+    pub(super) fn new(named: &[PathBuf], real: &[PathBuf], mounts: &MountTable) -> ViewLayout {
+        let own = [std::env::current_dir().ok(), std::env::home_dir()];
+        let shared = ["/tmp", "/var/tmp", "/dev/shm", "/run"].map(PathBuf::from);
+        let is_excluded = |dir: &Path| is_virtual(dir) || real.iter().any(|it| dir.starts_with(it));
         let mut layout = ViewLayout::default();
-        for dir in dirs.into_iter().filter_map(|dir| dir?.canonicalize().ok()) {
-            if !dir.starts_with(run) {
+        for dir in named.iter().chain(own.iter().flatten()).chain(&shared) {
+            if let Ok(dir) = dir.canonicalize()
+                && dir.is_dir()
+                && !is_excluded(&dir)
+            {
                 // The error comes again if a program writes there.
-                let _ = layout.add_root(&dir, run);
+                let _ = layout.cover(&dir, mounts);
             }
         }
+        layout.search(mounts, is_excluded);
         layout
+    }
+
+    /// Adds the writable directories, shallow ones first.
+    fn search(&mut self, mounts: &MountTable, is_excluded: impl Fn(&Path) -> bool) {
+        let split_roots = self.roots.iter().filter(|root| mounts.has_mount_below(root));
+        let mut pending = VecDeque::from([PathBuf::from("/")]);
+        pending.extend(split_roots.cloned());
+        let mut examined = BTreeSet::new();
+        while let Some(parent) = pending.pop_front() {
+            for dir in subdirectories(&parent).filter(|dir| !is_excluded(dir)) {
+                if examined.len() >= EXAMINED_MAX || self.roots.len() >= FOUND_ROOTS_MAX {
+                    return;
+                } else if !examined.insert(dir.clone()) {
+                    continue;
+                }
+                if mounts.has_mount_below(&dir) {
+                    pending.push_back(dir);
+                } else if mounts.is_closed(&dir) || self.roots.contains(&dir) {
+                    continue;
+                } else if access(&dir, AccessFlags::W_OK).is_ok() {
+                    self.roots.push(dir);
+                } else if dir.iter().count() <= DEPTH_MAX {
+                    pending.push_back(dir);
+                }
+            }
+        }
     }
 
     /// The innermost root above a path.
@@ -54,67 +91,43 @@ impl ViewLayout {
             .max()
     }
 
-    /// Adds a root above a file. The error is the reason why there can be none.
-    pub(super) fn cover(&mut self, file: &Path, run: &Path) -> Result<(), String> {
-        self.add_root(file.parent().unwrap_or(file), run)
-    }
-
+    /// Adds a root for a directory, and returns whether it is new. The error is the reason why there can be none.
+    ///
     /// Chooses the highest suitable directory, because files cannot be renamed from one overlay to another.
-    fn add_root(&mut self, dir: &Path, run: &Path) -> Result<(), String> {
-        let mounts = mount_points(run);
-        let obstacle = |dir: &Path| {
-            // The kernel refuses an overlay that would reveal the files below an inherited mount.
-            if let Some(mount) = mounts
-                .iter()
-                .find(|mount| mount.starts_with(dir) && *mount != dir)
-            {
-                return Some(format!("{} is a mount point", shown(mount)));
-            }
-            access(dir, AccessFlags::W_OK)
-                .err()
-                .map(|error| format!("{}: {}", shown(dir), error.desc()))
-        };
-        obstacle(dir).map_or(Ok(()), Err)?;
-        let is_public = |dir: &Path| dir.metadata().is_ok_and(|it| it.mode() & libc::S_ISVTX != 0);
+    pub(super) fn cover(&mut self, dir: &Path, mounts: &MountTable) -> Result<bool, String> {
+        if dir.parent().is_none() {
+            return Err("the kernel allows no overlay on /".to_owned());
+        }
+        access(dir, AccessFlags::W_OK).map_err(|error| format!("{}: {}", shown(dir), error.desc()))?;
         let mut root = dir;
         while let Some(parent) = root.parent()
-            && obstacle(parent).is_none()
+            && !mounts.has_mount_below(parent)
+            && access(parent, AccessFlags::W_OK).is_ok()
             && has_known_owner(root)
-            && !is_public(root)
-            && !is_public(parent)
         {
             root = parent;
         }
-        add(&mut self.roots, root).ok_or_else(|| format!("the view has {PATHS_MAX} directories already"))
+        let is_new = !self.roots.iter().any(|known| known == root);
+        if is_new {
+            self.roots.push(root.to_owned());
+        }
+        Ok(is_new)
     }
 
     pub(super) fn pass_through(&mut self, channel: &Path) -> Result<(), String> {
-        add(&mut self.channels, channel)
-            .ok_or_else(|| format!("uses more than {PATHS_MAX} older sockets and pipes"))
+        if !self.channels.iter().any(|known| known == channel) {
+            if self.channels.len() == PATHS_MAX {
+                return Err(format!("uses more than {PATHS_MAX} older sockets and pipes"));
+            }
+            self.channels.push(channel.to_owned());
+        }
+        Ok(())
     }
 }
 
-/// `None` if the list is full.
-fn add(paths: &mut Vec<PathBuf>, path: &Path) -> Option<()> {
-    if paths.iter().any(|known| known == path) {
-        return Some(());
-    }
-    (paths.len() < PATHS_MAX).then(|| paths.push(path.to_owned()))
-}
-
-/// The mount points outside the run's directory.
-fn mount_points(run: &Path) -> Vec<PathBuf> {
-    let table = std::fs::read("/proc/self/mountinfo").unwrap_or_default();
-    let table = String::from_utf8_lossy(&table);
-    let escaped = table.lines().filter_map(|line| line.split(' ').nth(4));
-    let paths = escaped.map(|path| {
-        path.replace(r"\040", " ")
-            .replace(r"\011", "\t")
-            .replace(r"\012", "\n")
-            .replace(r"\134", r"\")
-    });
-    paths
-        .map(PathBuf::from)
-        .filter(|path| !path.starts_with(run))
-        .collect()
+fn subdirectories(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = dir.read_dir().into_iter().flatten().flatten();
+    entries
+        .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
+        .map(|entry| entry.path())
 }

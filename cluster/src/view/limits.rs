@@ -45,13 +45,7 @@ pub fn check_change(target: &Target, layer: &Layer) -> Result<(), String> {
     if layer.has(path) {
         return Ok(());
     }
-    let below_root = |dir: &&Path| layer.root_of(path) != Some(dir);
-    if let Some(foreign) = path
-        .ancestors()
-        .take_while(below_root)
-        .find(|it| !has_known_owner(it))
-        && is_permitted(target)
-    {
+    if let Some(foreign) = foreign_entry(target, layer) {
         return Err(format!(
             "changes {}, a file of another user or group",
             shown(foreign)
@@ -67,6 +61,14 @@ pub fn check_change(target: &Target, layer: &Layer) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+/// The file or directory of another user or group that the overlay would have to copy for a permitted change.
+pub fn foreign_entry<'a>(target: &'a Target, layer: &Layer) -> Option<&'a Path> {
+    let root = layer.root_of(&target.path);
+    let mut below_root = target.path.ancestors().take_while(|dir| root != Some(dir));
+    let foreign = below_root.find(|it| !has_known_owner(it))?;
+    is_permitted(target).then_some(foreign)
 }
 
 /// Checks that the layer has room for an older file, because its first change copies the file.
@@ -153,7 +155,7 @@ pub fn is_channel(target: &Target) -> bool {
 }
 
 /// The owner of the socket does not notice this test, because a datagram socket connects without a message.
-pub fn is_bound(socket: &Path) -> Option<bool> {
+fn is_bound(socket: &Path) -> Option<bool> {
     // The path may be too long for an address.
     let socket = open(socket, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty()).ok()?;
     let error = UnixDatagram::unbound().ok()?.connect(path_of(&socket)).err();

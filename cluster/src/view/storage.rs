@@ -4,7 +4,7 @@
 //! decides, and no list of file systems or kernel versions.
 
 use super::layer::{enter_new_mounts, mount_overlay};
-use crate::sandbox::{has_own_mounts, mount_memory};
+use crate::sandbox::mount_memory;
 use crate::threads::on_new_thread;
 use nix::libc;
 use nix::mount::{MntFlags, umount2};
@@ -18,6 +18,8 @@ use std::path::{Path, PathBuf};
 
 /// With less free space, a write of a program may have failed.
 const FREE_BYTES_MIN: u64 = 4 << 20;
+/// The room for layers in memory.
+pub const MEMORY_MIB_MAX: u64 = 512;
 
 #[derive(Debug)]
 pub struct Storage {
@@ -36,12 +38,9 @@ pub struct Features {
 }
 
 impl Storage {
-    /// `name` is the new directory in the run's directory. Layers in memory may take half of `memory_bytes`, or else half of the machine's memory.
-    pub fn create(run: &Path, name: &str, memory_bytes: Option<u64>) -> io::Result<Storage> {
-        if !has_own_mounts() {
-            return Err(io::Error::other("this machine allows no mount namespace"));
-        }
-        let dir = run.join(name);
+    /// On a kernel without overlays, the layers stay empty.
+    pub fn create(run: &Path) -> io::Result<Storage> {
+        let dir = run.join(".layers");
         fs::DirBuilder::new().mode(0o700).create(&dir)?;
         let mut storage = Storage {
             dir,
@@ -51,10 +50,9 @@ impl Storage {
         };
         storage.features = storage.try_overlay(run).unwrap_or_default();
         if !storage.features.replaces_directories {
-            let size = memory_bytes.map_or("50%".to_owned(), |bytes| (bytes / 2).max(1).to_string());
-            mount_memory(&storage.dir, &format!("mode=700,size={size}"))?;
+            mount_memory(&storage.dir, &format!("mode=700,size={MEMORY_MIB_MAX}m"))?;
             storage.is_mounted = true;
-            storage.features = storage.try_overlay(Path::new("lower"))?;
+            storage.features = storage.try_overlay(Path::new("lower")).unwrap_or_default();
         }
         Ok(storage)
     }
@@ -92,6 +90,11 @@ impl Storage {
 
     pub fn is_in_memory(&self) -> bool {
         statfs(&self.dir).is_ok_and(|it| it.filesystem_type() == TMPFS_MAGIC)
+    }
+
+    /// Whether the layers have used up [`MEMORY_MIB_MAX`].
+    pub fn has_filled_memory(&self) -> bool {
+        self.is_mounted && self.is_full()
     }
 
     pub fn free_bytes(&self) -> u64 {

@@ -206,7 +206,7 @@ fn a_reset_in_a_private_view_discards_the_changes_to_an_image() {
         let cluster = cluster(dir, None, |root| {
             fs::write(root.join("state"), "old ").unwrap();
         });
-        cluster.begin_private_view(None, None).unwrap();
+        cluster.observe_files(None).unwrap();
         let _clocks = cluster.begin_virtual_time().unwrap();
         for _ in 0..3 {
             cluster.start("n1").await.unwrap();

@@ -21,7 +21,7 @@ pages! {
     "how-to/stepped-rounds" "how-to/reproducing" "how-to/ci" "how-to/own-history"
     "how-to/own-model"
 
-    "reference/command-line" "reference/descriptor" "reference/rounds" "reference/faults"
+    "reference/command-line" "reference/descriptor" "reference/rounds" "reference/files" "reference/faults"
     "reference/power-failures" "reference/steps" "reference/evidence"
     "reference/client-protocol" "reference/output-formats"
     "reference/schedules" "reference/reading-a-report" "reference/checking" "reference/isolation"

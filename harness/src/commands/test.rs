@@ -197,9 +197,7 @@ fn failed(error: &anyhow::Error) -> u8 {
 fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Option<PortForwards>) -> u8 {
     log::install(options.logging_json, options.verbose);
     let events = Events::begin(options.format);
-    if plan.stepping.is_some() {
-        site::prepare_private_view(site);
-    }
+    site::prepare_private_view(site);
     let workers = Workers::clone_process(plan, site, options.jobs, events.epoch());
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .thread_keep_alive(cluster::SPARE_THREAD_LIFETIME)

@@ -39,6 +39,9 @@ pub fn check(target: &Target, testbed: &Testbed, report: &mut Report) {
                 report.note(&super::hints::grpc::for_missing_proto(&target.system.dir));
             }
         }
+        Err(obstacle) if testbed.cluster.check_files().is_err() => {
+            report.fail(&visible(&format!("{obstacle:#}"), 600), &Evidence::default());
+        }
         Err(obstacle) => report.warn(
             &fallback(&visible(&format!("{obstacle:#}"), 300)),
             &Evidence::default(),
@@ -98,12 +101,10 @@ fn play(target: &Target, testbed: &Testbed, workload: &Workload) -> Result<Trial
     std::fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let recorder = Recorder::of_side_run(&plan, &dir.join("history.jsonl"), testbed.epoch);
     let recorder = recorder.context("cannot record the operations")?;
-    tokio::runtime::Handle::current().block_on(testbed.cluster.end_private_view())?;
-    testbed
-        .cluster
-        .begin_private_view(None, crate::process::resources::available_memory())?;
+    tokio::runtime::Handle::current().block_on(testbed.cluster.end_observation())?;
+    testbed.cluster.observe_files(None)?;
     let played = trial(&plan, &testbed.cluster, &Arc::new(recorder), dir.join("clients"));
-    tokio::runtime::Handle::current().block_on(testbed.cluster.end_private_view())?;
+    tokio::runtime::Handle::current().block_on(testbed.cluster.end_observation())?;
     played
 }
 

@@ -98,6 +98,7 @@ impl Testbed {
         dir: PathBuf,
         site: &Site,
     ) -> Result<Testbed> {
+        crate::run::setup::site::require_protection(site, target.addressing.get(), system)?;
         let (epoch, devices) = (Instant::now(), &target.devices);
         std::fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let cluster = Cluster::new(ClusterSpec {
@@ -119,8 +120,7 @@ impl Testbed {
             site: site.clone(),
             addressing: target.addressing.get(),
         })?;
-        target.views.cover(&cluster, target.addressing.get())?;
-        crate::run::setup::site::warn_if_unguarded(site, target.addressing.get());
+        target.views.observe(&cluster, target.addressing.get())?;
         if let Some(workload) = target.workloads.iter().find(|it| it.is_single_decree()) {
             cluster.allow_finishing(workload.operations.only_observe());
         }
@@ -210,7 +210,7 @@ impl Testbed {
 
     /// Reports what the nodes cannot do without namespaces.
     fn report_limits(&self, report: &mut Report) {
-        if let Err(error) = self.cluster.check_guards()
+        if let Err(error) = self.cluster.check_files()
             && report.is_first(error.to_string())
         {
             report.fail(&error.to_string(), &Evidence::default());

@@ -88,9 +88,9 @@ struct Controls {
 }
 
 impl Testbed {
-    /// See [`Cluster::check_guards`].
-    pub fn check_guards(&self) -> Result<()> {
-        Ok(self.cluster.check_guards()?)
+    /// See [`Cluster::check_files`].
+    pub fn check_files(&self) -> Result<()> {
+        Ok(self.cluster.check_files()?)
     }
 
     fn create(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Result<Testbed> {
@@ -100,6 +100,7 @@ impl Testbed {
             interrupt,
             events,
         } = context;
+        crate::run::setup::site::require_protection(site, plan.addressing, &plan.system)?;
         let (directory, header) = (files.directory.path(), &plan.header(&files.info));
         let history = directory.join("history.jsonl");
         let (note_sender, notes) = mpsc::unbounded_channel();
@@ -122,7 +123,6 @@ impl Testbed {
             events.epoch(),
             plan.clocks(),
         )?);
-        crate::run::setup::site::warn_if_unguarded(site, plan.addressing);
         let controls = Controls::default();
         let loopback = LoopbackMonitor::new(&cluster, &recorder);
         let mut tasks = vec![
@@ -132,6 +132,7 @@ impl Testbed {
             forward_interrupt(interrupt.clone(), Arc::clone(&recorder), controls.stop.clone()),
             forward(controls.stop.subscribe(), controls.heal.clone()),
             stop_on_lost_machine(Site::clone(site), controls.stop.clone()),
+            stop_on_refused_change(&cluster, controls.stop.clone()),
         ];
         let notes = events.follow(&recorder, &cluster, notes);
         progress.follow(&recorder, &cluster, controls.paused.subscribe(), notes);
@@ -439,6 +440,20 @@ fn start_capture(cluster: &Cluster, directory: &RunDir, epoch: Instant) -> Resul
 fn stop_on_lost_machine(site: Site, stop: watch::Sender<bool>) -> JoinHandle<()> {
     tokio::spawn(async move {
         site.wait_for_loss().await;
+        stop.send_replace(true);
+    })
+}
+
+/// Ends the load once a program could not change a file, because the run can then have no verdict.
+fn stop_on_refused_change(cluster: &Arc<Cluster>, stop: watch::Sender<bool>) -> JoinHandle<()> {
+    let cluster = Arc::downgrade(cluster);
+    tokio::spawn(async move {
+        while cluster
+            .upgrade()
+            .is_some_and(|it| it.view().is_some() || it.check_files().is_ok())
+        {
+            tokio::time::sleep(Duration::from_millis(500)).await;
+        }
         stop.send_replace(true);
     })
 }

@@ -11,6 +11,6 @@ mod named_paths;
 mod proxy;
 mod reaper;
 mod registries;
-mod same_network;
+pub mod same_network;
 mod transparent_tracer;
 mod users_files;

@@ -53,7 +53,12 @@ impl Results {
             .into_iter()
             .flat_map(|run| run.observations.sentences());
         let crash_points = self.crash_points.iter().flat_map(|points| points.sentences(self));
-        all.flatten().chain(crash_points).chain(gaps).collect()
+        let written = run.and_then(|run| Some(run.observations.written_files.as_ref()?.sentence()));
+        all.flatten()
+            .chain(crash_points)
+            .chain(gaps)
+            .chain(written)
+            .collect()
     }
 
     /// Whether the run was stopped early, and no operation has succeeded.

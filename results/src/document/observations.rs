@@ -3,7 +3,7 @@
 //! The gaps explain why faults had no effect, and never change a verdict. `harness/src/run/monitors/observations.rs`
 //! collects them.
 
-use crate::text::{listed, visible};
+use crate::text::{counted, listed, visible};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,18 @@ pub struct Observations {
     /// same time. Absent if none was seen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub meeting_point: Option<String>,
+    /// The files that programs wrote in their private view. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written_files: Option<WrittenFiles>,
+}
+
+/// The files that the run's directory keeps below `files`, under their absolute paths. The real files are unchanged.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WrittenFiles {
+    /// Their number.
+    pub count: usize,
+    /// The first path in alphabetical order.
+    pub first: String,
 }
 
 impl super::Results {
@@ -125,6 +137,19 @@ impl Observations {
             [port] => Some(format!("port {port}")),
             ports => Some(format!("ports {}", listed(ports, "and"))),
         }
+    }
+}
+
+impl WrittenFiles {
+    pub(crate) fn sentence(&self) -> String {
+        let others = match self.count.saturating_sub(1) {
+            0 => String::new(),
+            others => format!(" and {}", counted(others, "other file")),
+        };
+        format!(
+            "The programs wrote {}{others}. Your files are unchanged, and files/ in the run's directory has the new content.",
+            visible(&self.first, 200)
+        )
     }
 }
 

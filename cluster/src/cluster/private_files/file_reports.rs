@@ -6,7 +6,6 @@ use crate::tracer::caller::Caller;
 use crate::tracer::file_calls::{self, Decision, Request};
 use crate::view::{View, ViewError};
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
@@ -24,10 +23,10 @@ pub struct FileReports {
 }
 
 impl FileReports {
-    pub fn new(view: View, node_files: Arc<NodeFiles>, data: Vec<PathBuf>) -> FileReports {
+    pub fn new(view: Arc<View>, node_files: Arc<NodeFiles>, data: Vec<PathBuf>) -> FileReports {
         let real = Vec::from_iter(data.iter().filter_map(|dir| dir.canonicalize().ok()));
         FileReports {
-            view: Arc::new(view),
+            view,
             node_files,
             data: [data, real].concat(),
             has_outward_link: AtomicBool::new(false),
@@ -50,7 +49,7 @@ impl FileReports {
         if request.only_reads() {
             return Decision::Proceed;
         } else if !thread.is_gone() {
-            self.view.fail(ViewError::Impossible(format!(
+            self.view.fail(ViewError::Unobservable(format!(
                 "the harness cannot tell which file a program wants to change: {error}"
             )));
         }
@@ -63,13 +62,13 @@ impl FileReports {
                 self.has_outward_link.store(true, Ordering::Relaxed)
             }
             Request::Unsupported(name) => self.view.note_unsupported_call(name.clone()),
-            Request::Ring if self.view.protects_real_files() => return Ok(Decision::Deny),
+            Request::Ring if self.view.is_observed() => return Ok(Decision::Deny),
             Request::Unreadable(reason) => {
-                self.view.fail(ViewError::Impossible((*reason).to_owned()));
+                self.view.fail(ViewError::Unobservable((*reason).to_owned()));
                 return Ok(Decision::Hold);
             }
             Request::Trace if node.is_none() => {
-                self.view.fail(ViewError::Impossible(
+                self.view.fail(ViewError::Unobservable(
                     "a node, a hook or a client uses ptrace".to_owned(),
                 ));
             }
@@ -97,11 +96,10 @@ impl FileReports {
             self.has_outward_link.store(true, Ordering::Relaxed);
         }
         if let Some(node) = node {
-            targets.iter().for_each(|target| {
-                self.node_files
-                    .note(node, target, &root, self.view.is_layer(target.parent.dev()))
-            });
-        } else if !self.view.protects_real_files() {
+            targets
+                .iter()
+                .for_each(|target| self.node_files.note(node, target, &root));
+        } else {
             // Outside stepped rounds, the nodes have no tracers of their own.
             targets
                 .iter()

@@ -1,18 +1,20 @@
-//! Protects the user's files in `/tmp` and `/dev/shm` from a node that has neither namespaces nor a tracer.
+//! Protects the user's files from a program that has neither namespaces nor a tracer.
 //!
-//! The kernel notifies a thread of each call that may change a file. A notification cannot change a path, so the node uses the
-//! machine's directories. It may create entries there, which a reset removes. A call that would change any other entry fails,
-//! and so does the run.
+//! The kernel notifies a thread of each call that may change a file. A notification cannot change a path, so the program uses
+//! the machine's directories. It may create entries in `/tmp` and `/dev/shm`, which a reset removes. A call that would change
+//! any other file fails, and so does the run.
 
 use crate::error::{Error, failure};
 use crate::file_kinds::is_runtime_file;
 use crate::kernel::notification::{self, Listener};
 use crate::kernel::trace::{self, Tracing, Watcher};
 use crate::limit::{CHANGED_USER_REMEDY, Limit};
+use crate::sandbox::{Needs, private_directories};
 use crate::threads::lock;
 use crate::tracer::caller::{Caller, Target};
 use crate::tracer::file_calls::{Effect, Report, Request};
 use crate::tracer::seccomp;
+use crate::view::{REMEDY, is_permitted};
 use history::text::visible;
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -33,19 +35,12 @@ pub struct Guard {
     state: Arc<State>,
 }
 
-/// The paths that a guard protects, with all that is below them.
-#[derive(Debug)]
-pub enum Protected {
-    /// Programs may create further entries in these directories.
-    Directories(Vec<PathBuf>),
-    Entries(Vec<PathBuf>),
-}
-
 #[derive(Debug)]
 struct State {
     node: String,
-    protected: Protected,
-    /// The directories that programs may change nevertheless.
+    /// The directories in which programs may create entries.
+    open: Vec<PathBuf>,
+    /// The directories that programs may change.
     kept: Vec<PathBuf>,
     has_own_numbers: bool,
     /// What the node was first not allowed to change, with the reason and the remedy.
@@ -55,14 +50,14 @@ struct State {
 
 impl Guard {
     /// `None` if the kernel has no notifications; see [`crate::probe::has_guard`].
-    pub fn start(node: &str, protected: Protected, kept: Vec<PathBuf>) -> io::Result<Option<Guard>> {
+    pub fn start(node: &str, kept: Vec<PathBuf>) -> io::Result<Option<Guard>> {
         if !notification::is_available() {
             return Ok(None);
         }
         let (channel, program_end) = trace::request_channel()?;
         let state = Arc::new(State {
             node: node.to_owned(),
-            protected,
+            open: private_directories(&Needs::default()),
             kept,
             has_own_numbers: crate::procfs::has_own_numbers(),
             refused: OnceLock::new(),
@@ -106,7 +101,7 @@ impl Drop for Guard {
 
 impl State {
     fn is_open_directory(&self, path: &Path) -> bool {
-        matches!(&self.protected, Protected::Directories(all) if all.iter().any(|it| it == path))
+        self.open.iter().any(|it| it == path)
     }
 
     /// Each new program sends its listener through the channel. Once the listeners are closed, all guarded calls fail.
@@ -152,8 +147,8 @@ impl State {
             // Programs remove the empty parents of their directories, until that fails.
             Ok(Some(path)) if self.is_open_directory(&path) => return false,
             Ok(Some(path)) => format!(
-                "{}, and was stopped: without namespaces and a tracer, nodes have no private /tmp and /dev/shm; let the \
-                 program write to {{data}} or $TMPDIR, or move your files away",
+                "{}, and was stopped, because programs have no private view of the files without namespaces and a tracer; \
+                 {REMEDY}",
                 visible(&path.to_string_lossy(), 160)
             ),
             Err(_) if report.thread.is_gone() => return false,
@@ -187,9 +182,8 @@ impl State {
 
     fn admit(&self, target: &Target) -> bool {
         let path = &target.path;
-        let (Protected::Directories(protected) | Protected::Entries(protected)) = &self.protected;
-        let is_below = |all: &[PathBuf]| all.iter().any(|it| path.starts_with(it));
-        if !is_below(protected) || is_below(&self.kept) {
+        // The kernel refuses such a change by itself.
+        if self.kept.iter().any(|it| path.starts_with(it)) || !is_permitted(target) {
             return true;
         }
         let mut created = lock(&CREATED);

@@ -6,16 +6,18 @@
 
 use super::super::devices::Devices;
 use super::super::{Machine, MachineSpec, Paths};
-use super::guard::{Guard, Protected};
+use super::guard::Guard;
 use super::{clear_data, complete_needs, initial_needs, write_files};
 use crate::error::{Context, Error, failure};
 use crate::files::clear_dir;
+use crate::kernel::trace::Tracing;
 use crate::network::{Backend, Network};
 use crate::process::reaper::{self, TemporaryDirectory};
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::{self, Needs};
 use crate::threads::lock;
-use crate::tracer::paths::{Copies, PathMap, Replacement};
+use crate::tracer::paths::{PathMap, Replacement};
+use crate::view::Method;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables};
 use nix::unistd::geteuid;
 use std::collections::BTreeSet;
@@ -41,7 +43,9 @@ pub struct Unsandboxed {
     private: BTreeSet<PathBuf>,
     /// The entries of the machine with which those directories begin, and the places of their copies.
     own_copies: Vec<(PathBuf, PathBuf)>,
-    copies: Option<Arc<Copies>>,
+    method: Method,
+    /// The directories of the run and of the reaper, without symbolic links.
+    kept: Vec<PathBuf>,
     guard: Option<Guard>,
     view: Mutex<Option<Arc<OwnedFd>>>,
 }
@@ -59,19 +63,22 @@ impl Unsandboxed {
         let paths = spec.local_paths()?;
         let mut devices = Devices::default();
         devices.translation.router = network.router(spec.node);
-        let mut temporary = reaper
+        let temporary = reaper
             .temporary_directory(spec.node)
             .map_err(Error::directory(spec.dir))?;
-        temporary.0 = temporary
-            .0
-            .canonicalize()
-            .map_err(Error::directory(&temporary.0))?;
+        let kept = [spec.run_dir.canonicalize(), reaper.temporary_root()].into_iter();
+        let kept: Vec<PathBuf> = kept
+            .collect::<io::Result<_>>()
+            .map_err(Error::directory(spec.dir))?;
+        devices.translation.paths.kept.clone_from(&kept);
+        devices.translation.paths.copies = spec.method.copies().cloned();
         Ok(Unsandboxed {
             scope: ProcessScope::Mark(reaper.mark(spec.node).into()),
             needs: (network.backend() == Backend::Proxy).then(|| initial_needs(spec, &paths)),
             private: BTreeSet::from([temporary.0.join(TMP)]),
             own_copies: Vec::new(),
-            copies: spec.copies.cloned(),
+            method: spec.method.clone(),
+            kept,
             guard: None,
             view: Mutex::default(),
             paths,
@@ -82,13 +89,8 @@ impl Unsandboxed {
 
     fn isolate(&mut self, node: &str, needs: &Needs) -> io::Result<()> {
         let real_place = |shown: &Path| self.temporary.0.join(shown.file_name().unwrap_or_default());
-        let directories = sandbox::private_directories(needs);
-        let Some(copies) = &self.copies else {
-            self.guard = Guard::start(node, Protected::Directories(directories), needs.kept.clone())?;
-            return Ok(());
-        };
         let mut replacements = Vec::new();
-        for shown in directories {
+        for shown in sandbox::private_directories(needs) {
             let real = real_place(&shown);
             let own = needs
                 .entries_in(&shown, &real)
@@ -113,17 +115,16 @@ impl Unsandboxed {
             });
         }
         let (shared, own): (Vec<_>, Vec<_>) = needs
-            .protected_entries()
+            .entries
+            .iter()
             .cloned()
             .partition(|it| sandbox::is_shared(it));
         let translation = &mut self.devices.translation;
         translation.paths = PathMap {
-            kept: needs.kept.clone(),
-            copies: (!shared.is_empty()).then(|| Arc::clone(copies)),
-            copied: shared,
+            named: shared,
             replacements,
             named_sockets: own,
-            ..PathMap::default()
+            ..std::mem::take(&mut translation.paths)
         };
         translation.host_name = Some(node.to_owned());
         Ok(())
@@ -165,10 +166,14 @@ impl Machine for Unsandboxed {
         let node = &variables.node.name;
         if let Some(mut needs) = self.needs.take() {
             complete_needs(&mut needs, recipe, variables, commands);
-            needs.keep(self.temporary.0.parent().unwrap_or(&self.temporary.0));
-            self.isolate(node, &needs)
-                .context(format_args!("cannot isolate {node}"))?;
+            if self.devices.translation.router.is_some() {
+                self.isolate(node, &needs)
+                    .context(format_args!("cannot isolate {node}"))?;
+            }
             self.needs = Some(needs);
+        }
+        if let Method::Guard = self.method {
+            self.guard = Guard::start(node, self.kept.clone()).context("cannot protect your files")?;
         }
         self.renew_private_directories()
             .map_err(Error::directory(&self.temporary.0))
@@ -178,7 +183,8 @@ impl Machine for Unsandboxed {
         let mut tracing = self
             .devices
             .tracing(spec, None)?
-            .or_else(|| Some(self.guard.as_ref()?.tracing.clone()));
+            .or_else(|| Some(self.guard.as_ref()?.tracing.clone()))
+            .or_else(|| lock(&self.view).is_some().then(Tracing::unwatched));
         if let Some(tracing) = &mut tracing {
             tracing.mounts.clone_from(&lock(&self.view));
         }
@@ -193,6 +199,14 @@ impl Machine for Unsandboxed {
 
     fn needs(&self) -> Option<&Needs> {
         self.needs.as_ref()
+    }
+
+    fn explain_exit(&self, output: &[String]) -> Option<String> {
+        self.method.explain_failure(output)
+    }
+
+    fn real_directories(&self) -> Vec<PathBuf> {
+        self.kept.clone()
     }
 
     fn devices(&self) -> Option<&Devices> {

@@ -15,7 +15,27 @@ pub struct PathArgument {
     /// Whether the call follows a symbolic link at the end of the path.
     pub follows_link: bool,
     pub purpose: Use,
+    /// Whether the call can succeed if the path does not exist.
+    pub may_create: bool,
+    pub opens: bool,
 }
+
+impl PathArgument {
+    /// A path that the call only examines.
+    pub fn new(index: usize, directory: i32, follows_link: bool) -> PathArgument {
+        PathArgument {
+            index,
+            directory,
+            follows_link,
+            purpose: Use::Read,
+            may_create: false,
+            opens: false,
+        }
+    }
+}
+
+/// The directories whose files [`reads_library`] takes for the machine's.
+pub const LIBRARIES: [&str; 4] = ["/usr/lib", "/lib", "/usr/lib64", "/usr/local/lib"];
 
 /// The calls that change a file through a descriptor in their first argument, even one that is only for reading.
 const DESCRIPTOR_CHANGES: [u32; 4] = [sys::fchmod, sys::fchown, sys::fsetxattr, sys::fremovexattr];
@@ -34,27 +54,45 @@ pub fn changes_descriptor(number: u32, arguments: &[u64; 6]) -> bool {
         || number == sys::ioctl && CHANGING_IOCTLS.contains(&(arguments[1] as u32))
 }
 
-/// What a call does with its first and its second path.
-fn purposes(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Use; 2] {
-    let open = |flags: u64| match Effect::Open(flags as i32) {
-        _ if flags as i32 & WRITING_FLAGS == 0 => Use::Read,
-        effect if effect.opens_with(libc::O_CREAT | libc::O_EXCL) => Use::Entry,
+/// The flags of a call that opens a file.
+fn open_flags(thread: Tracee, number: u32, arguments: &[u64; 6]) -> Option<i32> {
+    Some(match number {
+        sys::open => arguments[1] as i32,
+        sys::openat => arguments[2] as i32,
+        sys::openat2 => thread
+            .read(arguments[2])
+            .map_or(libc::O_RDWR, |flags| flags as i32),
+        sys::creat => libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC,
+        _ => return None,
+    })
+}
+
+fn purpose_of_open(flags: i32) -> Use {
+    // These are the flags of `opendir`. Runtimes list many large directories, and lock none of them.
+    let lists = flags & (libc::O_DIRECTORY | libc::O_NONBLOCK | libc::O_NOFOLLOW)
+        == libc::O_DIRECTORY | libc::O_NONBLOCK;
+    match Effect::Open(flags) {
+        _ if flags & libc::O_PATH != 0 => Use::Read,
+        effect if effect.opens_with(libc::O_CREAT | libc::O_EXCL) => Use::Create,
         effect if effect.opens_with(libc::O_TRUNC) => Use::Overwrite,
-        _ => Use::Change,
-    };
+        _ if flags & WRITING_FLAGS != 0 => Use::Change,
+        _ if lists => Use::Read,
+        _ => Use::Identify,
+    }
+}
+
+/// What any other call does with its first and its second path.
+fn purposes(number: u32, arguments: &[u64; 6]) -> [Use; 2] {
     let first = match number {
         sys::renameat2 if arguments[4] as u32 & libc::RENAME_EXCHANGE != 0 => return [Use::Move; 2],
-        sys::rename | sys::renameat | sys::renameat2 => Use::Move,
-        sys::open => open(arguments[1]),
-        sys::openat => open(arguments[2]),
-        sys::openat2 => open(thread.read(arguments[2]).unwrap_or(libc::O_RDWR as u64)),
-        sys::creat => Use::Overwrite,
-        sys::mkdir | sys::mkdirat | sys::mknod | sys::mknodat | sys::symlink | sys::symlinkat => Use::Entry,
+        sys::rename | sys::renameat | sys::renameat2 => return [Use::Move, Use::Entry],
+        sys::mkdir | sys::mkdirat | sys::mknod | sys::mknodat | sys::symlink | sys::symlinkat => Use::Create,
         sys::rmdir | sys::unlink | sys::unlinkat => Use::Entry,
+        sys::stat | sys::lstat | sys::newfstatat | sys::statx => Use::Identify,
         _ if syscalls::has_class(number, FILES) => Use::Change,
         _ => Use::Read,
     };
-    [first, Use::Entry]
+    [first, Use::Create]
 }
 
 /// The calls that stop only for their paths. `fstat` is a `newfstatat` or a `statx` without a path, and does not stop.
@@ -78,7 +116,8 @@ pub fn reads_library(thread: Tracee, registers: &Registers) -> bool {
     let word = |offset| thread.read(path.wrapping_add(offset)).unwrap_or(0).to_ne_bytes();
     only_reads
         && match &word(0) {
-            b"/usr/lib" | [b'/', b'l', b'i', b'b', b'/', ..] => true,
+            [b'/', b'l', b'i', b'b', b'/', ..] => true,
+            b"/usr/lib" => matches!(word(8), [b'/', ..] | [b'6', b'4', b'/', ..]),
             b"/usr/loc" => word(8).starts_with(b"al/lib/"),
             _ => false,
         }
@@ -87,32 +126,25 @@ pub fn reads_library(thread: Tracee, registers: &Registers) -> bool {
 /// The paths of a call, except in the addresses of sockets.
 pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<PathArgument>; 2] {
     let mut paths = places(thread, number, arguments);
-    for (path, purpose) in paths
-        .iter_mut()
-        .flatten()
-        .zip(purposes(thread, number, arguments))
-    {
-        path.purpose = purpose;
+    let flags = open_flags(thread, number, arguments);
+    let purposes = flags.map_or_else(|| purposes(number, arguments), |it| [purpose_of_open(it); 2]);
+    for (position, path) in paths.iter_mut().flatten().enumerate() {
+        path.purpose = purposes[position];
+        path.opens = flags.is_some();
+        path.may_create =
+            position == 1 || path.purpose == Use::Create || flags.is_some_and(|it| it & libc::O_CREAT != 0);
     }
     paths
 }
 
 fn places(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<PathArgument>; 2] {
-    let plain = |index, follows_link| {
-        Some(PathArgument {
-            index,
-            directory: libc::AT_FDCWD,
-            follows_link,
-            purpose: Use::Read,
-        })
-    };
+    let plain = |index, follows_link| Some(PathArgument::new(index, libc::AT_FDCWD, follows_link));
     let at = |index: usize, follows_link| {
-        Some(PathArgument {
+        Some(PathArgument::new(
             index,
-            directory: arguments[index - 1] as i32,
+            arguments[index - 1] as i32,
             follows_link,
-            purpose: Use::Read,
-        })
+        ))
     };
     let has = |index: usize, flag: i32| arguments[index] as i32 & flag != 0;
     let at_with_flags = |index| at(1, !has(index, libc::AT_SYMLINK_NOFOLLOW));

@@ -1,40 +1,46 @@
-//! Copies of the user's entries in `/tmp` and `/dev/shm`, made piece by piece, for a machine without overlays.
+//! Copies of the user's files, made piece by piece, for a machine without overlays.
 //!
-//! The copy of a path lies below the root, under its absolute path. It begins as a *stub*: an empty entry of the same kind,
-//! with permissions that no program uses. A tracer that meets the stub of a directory asks the harness to fill it with stubs.
-//! For the stub of a file, a read gets the user's file, and a change first asks the harness for the content. So only names and
-//! changed files are copied, and a listing, a removal and a rename need no emulation.
+//! The copy of a path lies below the root, under its absolute path. A *stub* is an empty entry there, with permissions that no
+//! program uses. It stands for the user's file or directory, and so do the missing entries of a stub. All begins with a root
+//! that is a stub. Before a change of a file, a tracer asks the harness to turn its stub into a copy. Before a change of a
+//! directory, the harness *fills* it with stubs. So only changed files and the names beside them are copied, and a listing, a
+//! removal and a rename need no emulation.
 
 use super::super::buffer::{self, Buffer};
-use crate::error::{Error, failure};
-use crate::files::{clear_dir, copy_content, copy_permissions};
+use super::arguments::LIBRARIES;
+use crate::file_kinds::is_runtime_file;
+use crate::files::{clear_dir, copy_content, copy_permissions, remove, walk};
 use crate::kernel::trace::request_channel;
-use crate::process::reaper::TemporaryDirectory;
+use crate::process::reaper;
 use crate::threads::announcement::await_input;
 use crate::threads::lock;
 use history::text::visible;
 use nix::errno::Errno;
-use nix::fcntl::AT_FDCWD;
 use nix::libc;
-use nix::sys::stat::{Mode, SFlag, UtimensatFlags, mknod, utimensat};
-use nix::sys::time::TimeSpec;
+use nix::sys::stat::{Mode, SFlag, mknod};
+use nix::unistd::{AccessFlags, eaccess, geteuid, mkdir};
 use std::ffi::OsStr;
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File, Metadata, Permissions};
 use std::io::{self, ErrorKind, Read, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt, PermissionsExt, symlink};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 
-/// Sticky, and not even readable for the owner.
-const STUB_PERMISSIONS: u32 = 0o1300;
+/// Sticky, and closed to all but the owner. Tracers look only at these, so a stub has them from its creation.
+const STUB: Mode = Mode::S_ISVTX.union(Mode::S_IRWXU);
 
 /// What a call does with the entry at the end of its path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Use {
     Read,
-    /// Creates, removes or replaces the entry.
+    /// Opens or examines it, so that the program may lock it or compare its inode. That must then stay the same.
+    Identify,
+    /// Fails if the entry exists.
+    Create,
+    /// Removes or replaces the entry.
     Entry,
     /// Discards the content.
     Overwrite,
@@ -46,8 +52,10 @@ pub enum Use {
 }
 
 impl Use {
-    const ALL: [Use; 6] = [
+    const ALL: [Use; 8] = [
         Use::Read,
+        Use::Identify,
+        Use::Create,
         Use::Entry,
         Use::Overwrite,
         Use::Change,
@@ -59,22 +67,31 @@ impl Use {
 /// The copies of one cluster.
 #[derive(Debug)]
 pub struct Copies {
-    root: TemporaryDirectory,
-    state: Mutex<State>,
+    root: PathBuf,
+    /// A short path to the root, for the addresses of Unix sockets, and the descriptor behind it.
+    alias: (PathBuf, File),
+    run: PathBuf,
+    /// Held during each change of the copies.
+    has_changes: Mutex<bool>,
     /// The first change that was impossible, with the reason.
-    refused: OnceLock<(PathBuf, String)>,
+    refused: OnceLock<String>,
 }
 
-#[derive(Debug, Default)]
-struct State {
-    entries: Vec<PathBuf>,
-    /// The directories below the entries that no copy replaces.
-    kept: Vec<PathBuf>,
-    has_changes: bool,
+/// Why a call gets no copy.
+enum Failure {
+    /// The call would fail in this way on the real files too.
+    Denied(Errno),
+    Impossible(io::Error),
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Failure {
+        Failure::Impossible(error)
+    }
 }
 
 pub fn is_stub(mode: u32) -> bool {
-    mode & 0o7777 == STUB_PERMISSIONS
+    mode & 0o1777 == STUB.bits() && mode & libc::S_IFMT != libc::S_IFLNK
 }
 
 /// Waits until the harness has prepared the copy of a resolved path for a call. Does not allocate.
@@ -87,57 +104,74 @@ pub fn ask(mut harness: &UnixStream, path: &[u8], purpose: Use) -> Result<(), Er
         .and_then(|()| harness.read_exact(&mut response))
     {
         Ok(()) if response == [0] => Ok(()),
-        _ => Err(Errno::EROFS),
+        Ok(()) => Err(Errno::from_raw(response[0].into())),
+        Err(_) => Err(Errno::EROFS),
     }
 }
 
 impl Copies {
-    pub fn new(mut root: TemporaryDirectory) -> io::Result<Copies> {
-        root.0 = root.0.canonicalize()?;
+    /// The copies are in the run's directory, so that they take no memory, and files can be renamed into `{data}`. A shared
+    /// folder of a virtual machine may be unable to hold stubs. The copies are then in `$TMPDIR`.
+    pub fn create(run: &Path) -> io::Result<Copies> {
+        let mut root = run.join(".copies");
+        if create_root(&root).is_err() {
+            let _ = remove(&root);
+            let reaper = reaper::require().map_err(io::Error::other)?;
+            root = reaper.temporary_directory("c")?.keep().join("copies");
+            create_root(&root)?;
+        }
+        let directory = File::open(&root)?;
+        let alias = format!("/proc/{}/fd/{}", std::process::id(), directory.as_raw_fd());
         Ok(Copies {
             root,
-            state: Mutex::default(),
+            alias: (alias.into(), directory),
+            run: run.to_owned(),
+            has_changes: Mutex::new(false),
             refused: OnceLock::new(),
         })
     }
 
     /// Without symbolic links.
     pub fn root(&self) -> &Path {
-        &self.root.0
+        &self.root
     }
 
-    /// Creates the stubs of these entries. Call this before the first program starts.
-    pub fn begin(&self, entries: Vec<PathBuf>, kept: Vec<PathBuf>) -> io::Result<()> {
-        *lock(&self.state) = State {
-            entries,
-            kept,
-            has_changes: true,
-        };
-        self.reset()
+    pub fn alias(&self) -> &Path {
+        &self.alias.0
     }
 
-    /// Discards all changes.
-    pub fn reset(&self) -> io::Result<()> {
-        let mut state = lock(&self.state);
-        if !std::mem::take(&mut state.has_changes) {
-            return Ok(());
+    /// The user's path for a path that may lead into the copies.
+    pub fn original(&self, path: &Path) -> PathBuf {
+        let below = path.strip_prefix(&self.root).or(path.strip_prefix(self.alias()));
+        Path::new("/").join(below.unwrap_or(path))
+    }
+
+    /// The user's path and the real path of each entry that is no stub.
+    pub fn changes(&self) -> impl Iterator<Item = (PathBuf, PathBuf)> {
+        let copies = walk(&self.root).filter(|(_, it)| !is_stub(it.mode()));
+        copies.map(|(below, _)| (Path::new("/").join(&below), self.root.join(below)))
+    }
+
+    /// Discards all changes. Returns whether there were any.
+    pub fn reset(&self) -> io::Result<bool> {
+        let mut has_changes = lock(&self.has_changes);
+        if *has_changes {
+            fs::set_permissions(&self.root, Permissions::from_mode(STUB.bits()))?;
+            clear_dir(&self.root)?;
         }
-        clear_dir(self.root())?;
-        state.entries.iter().try_for_each(|entry| {
-            fs::create_dir_all(self.place(entry.parent().unwrap_or(entry)))?;
-            self.create_stub(entry)
-        })
+        Ok(std::mem::take(&mut has_changes))
     }
 
-    /// Fails if a program could not make a change.
-    pub fn check(&self) -> Result<(), Error> {
-        self.refused.get().map_or(Ok(()), |(path, reason)| {
-            Err(failure!(
-                "a program wanted to change your {}, and was stopped, because it cannot get a copy ({reason}); let the \
-                 program write to {{data}}, or move your file away",
-                visible(&path.to_string_lossy(), 160)
-            ))
-        })
+    /// Deletes the root. Later changes fail.
+    pub fn discard(&self) {
+        let _changing = lock(&self.has_changes);
+        // Fails if this has happened before.
+        let _ = remove(&self.root);
+    }
+
+    /// The first change that a program could not make.
+    pub fn refusal(&self) -> Option<String> {
+        self.refused.get().cloned()
     }
 
     /// Returns a socket for [`ask`]. A thread responds until the socket is closed.
@@ -150,13 +184,12 @@ impl Copies {
             let length = socket.read(&mut request).ok()?;
             let (purpose, path) = request[..length].split_first()?;
             let purpose = *Use::ALL.get(usize::from(*purpose))?;
-            let (path, copies) = (Path::new(OsStr::from_bytes(path)), copies.upgrade()?);
-            let prepared = copies.prepare(path, purpose).inspect_err(|error| {
-                copies
-                    .refused
-                    .get_or_init(|| (path.to_owned(), error.to_string()));
-            });
-            socket.write_all(&[prepared.is_err().into()]).ok()
+            let response = copies
+                .upgrade()?
+                .respond(Path::new(OsStr::from_bytes(path)), purpose);
+            socket
+                .write_all(&[response.map_or_else(|error| error as u8, |()| 0)])
+                .ok()
         };
         std::thread::Builder::new()
             .name("copies".to_owned())
@@ -164,24 +197,63 @@ impl Copies {
         Ok(tracer_end)
     }
 
-    fn place(&self, path: &Path) -> PathBuf {
-        self.root().join(path.strip_prefix("/").unwrap_or(path))
+    fn respond(&self, path: &Path, purpose: Use) -> Result<(), Errno> {
+        match self.prepare(path, purpose) {
+            Ok(()) => Ok(()),
+            Err(Failure::Denied(error)) => Err(error),
+            // A reader gets the user's file, and a runtime does without a file that it cannot write.
+            Err(_) if purpose == Use::Identify || is_runtime_file(path) => Err(Errno::EROFS),
+            Err(Failure::Impossible(reason)) => {
+                self.refused.get_or_init(|| {
+                    format!(
+                        "a program wanted to change {}, and was stopped, because it cannot get a copy ({reason})",
+                        visible(&path.to_string_lossy(), 160)
+                    )
+                });
+                Err(Errno::EROFS)
+            }
+        }
     }
 
-    fn prepare(&self, path: &Path, purpose: Use) -> io::Result<()> {
-        let mut state = lock(&self.state);
-        state.has_changes |= purpose != Use::Read;
-        if purpose == Use::ChangeOriginal {
-            return Err(io::Error::other(
-                "it changes the attributes of a file that it has opened only for reading",
-            ));
-        } else if purpose == Use::Move && state.kept.iter().any(|dir| dir.starts_with(path)) {
-            return Err(io::Error::other(
-                "it moves the directory of the run or of the descriptor",
-            ));
+    fn place(&self, path: &Path) -> PathBuf {
+        self.root.join(path.strip_prefix("/").unwrap_or(path))
+    }
+
+    fn stub(&self, path: &Path) -> Option<Metadata> {
+        self.place(path)
+            .symlink_metadata()
+            .ok()
+            .filter(|it| is_stub(it.mode()))
+    }
+
+    fn prepare(&self, path: &Path, purpose: Use) -> Result<(), Failure> {
+        let mut has_changes = lock(&self.has_changes);
+        *has_changes |= purpose != Use::Identify;
+        let parent = path.parent().unwrap_or(path);
+        for step in Vec::from_iter(path.ancestors()).windows(2).rev() {
+            if self.stub(step[1]).is_some_and(|it| it.is_dir()) {
+                self.create_stub(step[0])?;
+            }
         }
-        for parent in Vec::from_iter(path.ancestors().skip(1)).into_iter().rev() {
-            self.fill(parent, Use::Read)?;
+        let changes_entry = matches!(purpose, Use::Create | Use::Entry | Use::Move)
+            || self.place(path).symlink_metadata().is_err();
+        let changed = if changes_entry { parent } else { path };
+        if self.stub(changed).is_some() {
+            check_permission(changed)?;
+        }
+        let obstacle = match purpose {
+            Use::ChangeOriginal => {
+                Some("it changes the attributes of a file that it has opened only for reading")
+            }
+            Use::Move if self.run.starts_with(path) => Some("it moves the directory of the run"),
+            _ if LIBRARIES.iter().any(|dir| path.starts_with(dir)) => {
+                Some("installed libraries have no copies")
+            }
+            _ => None,
+        };
+        obstacle.map_or(Ok(()), |reason| Err(io::Error::other(reason)))?;
+        if changes_entry {
+            self.fill(parent, Use::Entry)?;
         }
         let mut pending = vec![path.to_owned()];
         while let Some(path) = pending.pop() {
@@ -202,60 +274,74 @@ impl Copies {
     /// Turns a stub into a copy, if the call needs that. The permissions change last, because tracers look only at those.
     fn fill(&self, path: &Path, purpose: Use) -> io::Result<()> {
         let place = self.place(path);
-        let stub = place.symlink_metadata().ok().filter(|it| is_stub(it.mode()));
-        let Some(stub) = stub.filter(|it| it.is_dir() || !matches!(purpose, Use::Read | Use::Entry)) else {
+        let stub = self.stub(path);
+        let Some(stub) = stub.filter(|it| it.is_dir() || !matches!(purpose, Use::Create | Use::Entry)) else {
             return Ok(());
         };
         let Ok(original) = path.symlink_metadata() else {
             // Another program has removed the original.
-            return if stub.is_dir() {
-                fs::remove_dir(place)
-            } else {
-                fs::remove_file(place)
-            };
+            return remove(&place);
         };
         if stub.is_dir() {
             // A directory that the user may not read stays empty.
             let mut entries = path.read_dir().into_iter().flatten().flatten();
             entries.try_for_each(|entry| self.create_stub(&entry.path()))?;
-        } else if stub.is_file() && purpose != Use::Overwrite {
+        } else if original.is_file() && purpose != Use::Overwrite {
             let copy = File::options().write(true).open(&place)?;
             copy_content(File::open(path)?, &copy)?;
             copy.set_modified(original.modified()?)?;
         }
-        copy_permissions(&original, &place)
+        copy_permissions(&original, &place)?;
+        if is_stub(original.mode()) {
+            fs::set_permissions(place, Permissions::from_mode(0o700))?;
+        }
+        Ok(())
     }
 
-    /// A link, a pipe and an empty file have no content, so their copies are complete at once. Devices are left out.
+    /// Does nothing if the entry has a stub or a copy, or does not exist. The copy of a link is complete at once.
     fn create_stub(&self, path: &Path) -> io::Result<()> {
         let place = self.place(path);
-        let original = match path.symlink_metadata() {
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {
-                return Ok(());
-            }
-            original => original?,
+        let Ok(original) = path.symlink_metadata() else {
+            return Ok(());
         };
         let kind = original.file_type();
-        if kind.is_symlink() {
-            return symlink(fs::read_link(path)?, place);
-        } else if kind.is_char_device() || kind.is_block_device() {
-            return Ok(());
+        let created = if kind.is_symlink() {
+            fs::read_link(path).and_then(|target| symlink(target, place))
         } else if kind.is_dir() {
-            fs::create_dir(&place)?;
+            mkdir(&place, STUB).map_err(io::Error::from)
         } else {
-            mknod(
-                &place,
-                SFlag::from_bits_truncate(original.mode() & libc::S_IFMT),
-                Mode::empty(),
-                0,
-            )?;
-        }
-        // Programs often lock an empty file through a descriptor for reading, and all locks must be on the same file.
-        if kind.is_fifo() || kind.is_file() && original.len() == 0 {
-            let time = TimeSpec::new(original.mtime(), original.mtime_nsec());
-            utimensat(AT_FDCWD, &place, &time, &time, UtimensatFlags::NoFollowSymlink)?;
-            return copy_permissions(&original, &place);
-        }
-        fs::set_permissions(place, Permissions::from_mode(STUB_PERMISSIONS))
+            // A user cannot create devices.
+            let format = if kind.is_socket() || kind.is_fifo() {
+                SFlag::from_bits_truncate(original.mode() & libc::S_IFMT)
+            } else {
+                SFlag::S_IFREG
+            };
+            mknod(&place, format, STUB, 0).map_err(io::Error::from)
+        };
+        created.or_else(|error| match error.kind() {
+            ErrorKind::AlreadyExists | ErrorKind::NotFound => Ok(()),
+            _ => Err(error),
+        })
+    }
+}
+
+/// Fails if the file system does not keep the permissions and the kinds of stubs.
+fn create_root(root: &Path) -> io::Result<()> {
+    let trial = root.join("trial");
+    mkdir(root, STUB)?;
+    mknod(&trial, SFlag::S_IFSOCK, STUB, 0)?;
+    if !is_stub(root.metadata()?.mode()) || !is_stub(trial.metadata()?.mode()) {
+        return Err(ErrorKind::Unsupported.into());
+    }
+    fs::remove_file(trial)
+}
+
+/// The copy belongs to the user, so only the original shows whether the user may change it.
+fn check_permission(original: &Path) -> Result<(), Failure> {
+    let is_own = original.metadata().is_ok_and(|it| it.uid() == geteuid().as_raw());
+    match eaccess(original, AccessFlags::W_OK) {
+        // The permissions of the copy decide.
+        Err(Errno::EACCES) if is_own => Ok(()),
+        access => access.map_err(Failure::Denied),
     }
 }

@@ -1,6 +1,7 @@
 //! Decides which real file a node gets for a path. Nothing here allocates.
 
 use super::super::buffer::Buffer;
+use super::super::caller::is_virtual;
 use super::super::descriptors::in_proc;
 use super::super::links::{self, below};
 use super::arguments::PathArgument;
@@ -10,22 +11,28 @@ use crate::kernel::trace::Tracee;
 use nix::errno::Errno;
 use nix::fcntl::{AT_FDCWD, OFlag, open};
 use nix::libc;
-use nix::sys::stat::{Mode, lstat};
+use nix::sys::stat::{FileStat, Mode, lstat};
 use nix::unistd::{AccessFlags, access, read};
+use std::ffi::OsStr;
 use std::io::Write;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// The first list that has a path, or a directory above it, decides. No path has symbolic links.
+/// The end of a link in `/proc` to a file without a name.
+const DELETED: &[u8] = b" (deleted)";
+
+/// The first list that has a path, or a directory above it, decides. Changes of all other paths go to `copies`. No path has
+/// symbolic links.
 #[derive(Debug, Clone, Default)]
 pub struct PathMap {
     /// The directories that stay as they are.
     pub kept: Vec<PathBuf>,
-    /// The entries whose changes go to `copies`.
-    pub copied: Vec<PathBuf>,
+    /// The machine's entries that a private directory does not hide.
+    pub named: Vec<PathBuf>,
     pub replacements: Vec<Replacement>,
+    /// Without these, programs change the real files.
     pub copies: Option<Arc<Copies>>,
     /// The machine's sockets that a node reaches as long as it has none at their paths.
     pub named_sockets: Vec<PathBuf>,
@@ -62,29 +69,36 @@ impl Lookup<'_> {
     }
 }
 
+/// Where the file of a path is.
+enum Place<'a> {
+    Real,
+    /// At the real path with these two parts.
+    Private([&'a [u8]; 2]),
+    /// Below this root once a program has changed it, and real until then.
+    Copied(&'a [u8]),
+}
+
 impl PathMap {
     pub fn changes_paths(&self) -> bool {
         !self.replacements.is_empty() || self.copies.is_some()
     }
 
-    fn is_copied(&self, path: &[u8]) -> bool {
-        is_in(&self.copied, path) && !is_in(&self.kept, path)
-    }
-
-    /// The two parts of the real path of a private file, or of its copy.
-    fn find<'a>(&'a self, path: &'a [u8]) -> Option<[&'a [u8]; 2]> {
-        if is_in(&self.kept, path) {
-            None
-        } else if is_in(&self.copied, path) {
-            Some([bytes(self.copies.as_ref()?.root()), path])
-        } else {
-            self.replacements.iter().find_map(|it| it.real_path(path))
+    fn place<'a>(&'a self, path: &'a [u8]) -> Place<'a> {
+        let private = self.replacements.iter().find_map(|it| it.real_path(path));
+        match (private.filter(|_| !is_in(&self.named, path)), &self.copies) {
+            _ if is_in(&self.kept, path) => Place::Real,
+            (Some(parts), _) => Place::Private(parts),
+            (None, Some(copies)) if !is_virtual(Path::new(OsStr::from_bytes(path))) => {
+                Place::Copied(bytes(copies.root()))
+            }
+            (None, _) => Place::Real,
         }
     }
 
     /// The original path, for the real path of a copy.
     fn original<'a>(&self, real: &'a [u8]) -> Option<&'a [u8]> {
-        below(real, bytes(self.copies.as_ref()?.root())).filter(|path| is_in(&self.copied, path))
+        let path = below(real, bytes(self.copies.as_ref()?.root()))?;
+        Some(if path.is_empty() { b"/" } else { path })
     }
 
     /// The two parts of the path that the node knows for the real path of a private file or a copy.
@@ -122,33 +136,40 @@ impl PathMap {
             let mut words = start[2..].trim_ascii_start().split(u8::is_ascii_whitespace);
             words
                 .next()
-                .is_some_and(|interpreter| self.find(interpreter).is_some() && !self.is_copied(interpreter))
+                .is_some_and(|interpreter| matches!(self.place(interpreter), Place::Private(_)))
         }
     }
 
     /// Replaces the path of a thread, if the kernel would otherwise find another file. Returns whether it has.
     pub fn translate(&self, lookup: Lookup<'_>, path: &mut Buffer) -> Result<bool, Errno> {
-        let PathArgument {
-            directory, purpose, ..
-        } = lookup.argument;
         if path.is_empty() {
             return self.check_descriptor(lookup).map(|()| false);
         }
         let mut absolute = Buffer::EMPTY;
         if path[0] != b'/' {
-            read_descriptor(lookup.thread, directory, &mut absolute)?;
+            read_descriptor(lookup.thread, lookup.argument.directory, &mut absolute)?;
             absolute.push(b"/")?;
         }
         let is_relative = !absolute.is_empty();
         absolute.push(path)?;
+        if self
+            .copies
+            .as_ref()
+            .is_some_and(|it| bytes(it.root()) == &*absolute)
+        {
+            // A program that walks through the run's directory would arrive at `/`.
+            return Err(Errno::EACCES);
+        }
         // A relative path can lead from a private directory to a named entry, or up. A stub must never be opened.
         let private_start = self
             .shown(&absolute)
             .filter(|_| is_relative || self.original(&absolute).is_some());
-        if private_start.is_none()
-            && self.find(&absolute).is_none()
-            && links::is_resolved(AT_FDCWD, absolute.as_c_str())
-        {
+        let may_be_real = match self.place(&absolute) {
+            Place::Real => true,
+            Place::Private(_) => false,
+            Place::Copied(root) => !has_copy(root, &absolute) && !may_need_copy(lookup.argument, &absolute),
+        };
+        if private_start.is_none() && may_be_real && links::is_resolved(AT_FDCWD, absolute.as_c_str()) {
             return Ok(false);
         }
         let mut shown = Buffer::EMPTY;
@@ -158,55 +179,27 @@ impl PathMap {
         }
         let has_private_part = self.resolve(lookup, &mut shown)? || private_start.is_some();
         let end: &[u8] = if path.ends_with(b"/") { b"/" } else { b"" };
-        let reads_original = self.is_copied(&shown) && self.prepare_copy(lookup, &shown, purpose)?;
-        match self.find(&shown) {
-            Some([real, rest]) if !reads_original => path.set(&[real, rest, end])?,
-            None if !has_private_part => return Ok(false),
+        match self.place(&shown) {
+            Place::Private([real, rest]) => path.set(&[real, rest, end])?,
+            Place::Copied(root) if prepare_copy(lookup, root, &shown)? => path.set(&[root, &shown, end])?,
+            _ if !has_private_part => return Ok(false),
             _ => path.set(&[&shown, end])?,
         }
         Ok(**path != *absolute)
     }
 
-    /// Fails if a call without a path would change the user's file, which a program gets when it opens a stub for reading.
+    /// Fails if a call without a path would change the user's file, which a program gets when it opens that for reading.
     fn check_descriptor(&self, lookup: Lookup<'_>) -> Result<(), Errno> {
         if self.copies.is_none() || lookup.argument.purpose != Use::Change {
             return Ok(());
         }
         let mut file = Buffer::EMPTY;
         read_descriptor(lookup.thread, lookup.argument.directory, &mut file)?;
-        match self.original(&file) {
-            Some(path) => lookup.ask(path, Use::Entry),
-            None if self.is_copied(&file) => lookup.ask(&file, Use::ChangeOriginal),
-            None => Ok(()),
-        }
-    }
-
-    /// The type and the permissions of the copy of a path.
-    fn mode_of_copy(&self, path: &[u8]) -> Option<u32> {
-        let mut real = Buffer::EMPTY;
-        real.set(&[bytes(self.copies.as_ref()?.root()), path]).ok()?;
-        Some(lstat(real.as_c_str()).ok()?.st_mode)
-    }
-
-    /// Makes sure that the copy of the directory above a path has its entries.
-    fn fill_parent(&self, lookup: Lookup<'_>, path: &[u8]) -> Result<(), Errno> {
-        let parent = &path[..memchr::memrchr(b'/', path).unwrap_or(0)];
-        if self.mode_of_copy(parent).is_none_or(copies::is_stub) {
-            lookup.ask(parent, Use::Read)?;
+        if has_name(&file) && self.original(&file).is_none() && matches!(self.place(&file), Place::Copied(_))
+        {
+            lookup.ask(&file, Use::ChangeOriginal)?;
         }
         Ok(())
-    }
-
-    /// Prepares the copy of a path for a call. Returns true if the call gets the user's file instead.
-    fn prepare_copy(&self, lookup: Lookup<'_>, path: &[u8], purpose: Use) -> Result<bool, Errno> {
-        if purpose == Use::Read {
-            self.fill_parent(lookup, path)?;
-            match self.mode_of_copy(path).filter(|mode| copies::is_stub(*mode)) {
-                Some(mode) if mode & libc::S_IFMT == libc::S_IFDIR => {}
-                stub => return Ok(stub.is_some()),
-            }
-        }
-        lookup.ask(path, purpose).map(|()| false)
     }
 
     /// Follows the links that the node sees. Returns whether the way has led through a private entry.
@@ -214,31 +207,46 @@ impl PathMap {
         let mut has_private_part = false;
         let mut real = Buffer::EMPTY;
         links::resolve(path, lookup.argument.follows_link, |part, target| {
-            let read = if self.kept.iter().any(|dir| below(bytes(dir), part).is_some()) {
-                return Ok(false);
-            } else if let Some(parts) = self.find(part) {
-                has_private_part |= !parts[1].is_empty();
-                if self.is_copied(part) {
-                    self.fill_parent(lookup, part)?;
+            let read = match self.place(part) {
+                _ if self.kept.iter().any(|dir| below(bytes(dir), part).is_some()) => return Ok(false),
+                Place::Private(parts) => {
+                    has_private_part |= !parts[1].is_empty();
+                    real.set(&parts)?;
+                    target.read_link(AT_FDCWD, real.as_c_str())
                 }
-                real.set(&parts)?;
-                target.read_link(AT_FDCWD, real.as_c_str())
-            } else if let Some(rest) = links::below_proc_self(part) {
-                read_own_link(lookup.thread, rest, target)
-            } else {
-                target.read_link(AT_FDCWD, part.as_c_str())
+                Place::Copied(root) if has_copy(root, part) => {
+                    has_private_part = true;
+                    real.set(&[root, part])?;
+                    target.read_link(AT_FDCWD, real.as_c_str())
+                }
+                _ => match links::below_proc_self(part) {
+                    Some(rest) => read_own_link(lookup.thread, rest, target),
+                    None => target.read_link(AT_FDCWD, part.as_c_str()),
+                },
             };
             match read {
                 Err(Errno::EINVAL | Errno::ENOENT | Errno::ENOTDIR | Errno::EACCES) => return Ok(false),
                 read => read?,
             }
-            if let Some(original) = self.original(target) {
+            if part.starts_with(b"/proc/") && target.ends_with(DELETED) {
+                return Ok(false);
+            } else if let Some(original) = self.original(target) {
                 real.set(&[original])?;
                 target.set(&[&real])?;
             }
             Ok(true)
         })?;
         Ok(has_private_part)
+    }
+
+    /// Shortens the real path of a copy, for the address of a Unix socket.
+    pub fn shorten(&self, path: &mut Buffer) -> Result<(), Errno> {
+        let (Some(copies), Some(original)) = (&self.copies, self.original(path)) else {
+            return Ok(());
+        };
+        let mut short = Buffer::EMPTY;
+        short.set(&[bytes(copies.alias()), original])?;
+        path.set(&[&short])
     }
 
     /// Like [`PathMap::translate`], for the destination of a Unix socket.
@@ -249,7 +257,7 @@ impl PathMap {
         path: &mut Buffer,
     ) -> Result<bool, Errno> {
         let is_in_directory = self
-            .copied
+            .named
             .iter()
             .any(|entry| below(path, bytes(entry)).is_some_and(|rest| !rest.is_empty()));
         let may_be_private = !self.nodes.is_empty() && !is_in_directory && !is_in(&self.kept, path);
@@ -260,6 +268,68 @@ impl PathMap {
         let is_new = self.translate(lookup, path)?;
         Ok(is_new && (!is_named || access(path.as_c_str(), AccessFlags::F_OK).is_ok()))
     }
+}
+
+/// Whether a copy has replaced the user's entry at a path, or a directory above it that now lacks the path.
+fn has_copy(root: &[u8], path: &[u8]) -> bool {
+    let mut real = Buffer::EMPTY;
+    let mut is_copy = false;
+    for end in memchr::memchr_iter(b'/', path).chain([path.len()]) {
+        match real
+            .set(&[root, &path[..end]])
+            .and_then(|()| lstat(real.as_c_str()))
+        {
+            Ok(found) if found.st_mode & libc::S_IFMT == libc::S_IFLNK => return true,
+            Ok(found) => is_copy = !copies::is_stub(found.st_mode),
+            Err(_) => break,
+        }
+    }
+    is_copy
+}
+
+/// Whether a call on the user's file may change it, or identifies a directory, a pipe or an empty file that programs can
+/// change. Those are cheap to copy, and programs meet at them.
+fn may_need_copy(argument: PathArgument, path: &Buffer) -> bool {
+    let is_suitable = |it: FileStat| match it.st_mode & libc::S_IFMT {
+        libc::S_IFREG | libc::S_IFIFO => it.st_size == 0,
+        // Runtimes examine many large directories. A program that walks through a tree does not follow links.
+        libc::S_IFDIR => argument.opens || !argument.follows_link,
+        _ => false,
+    };
+    match argument.purpose {
+        Use::Read => false,
+        Use::Identify => {
+            lstat(path.as_c_str()).is_ok_and(is_suitable)
+                && access(path.as_c_str(), AccessFlags::W_OK).is_ok()
+        }
+        _ => true,
+    }
+}
+
+/// Prepares the copy of a resolved path for a call. Returns false if the call gets the user's file, which it cannot change.
+fn prepare_copy(lookup: Lookup<'_>, root: &[u8], path: &Buffer) -> Result<bool, Errno> {
+    let argument = lookup.argument;
+    if has_copy(root, path) {
+        if !matches!(argument.purpose, Use::Read | Use::Identify) {
+            lookup.ask(path, argument.purpose)?;
+        }
+        return Ok(true);
+    } else if !may_need_copy(argument, path) {
+        return Ok(false);
+    } else if argument.purpose == Use::Identify {
+        return Ok(lookup.ask(path, Use::Identify).is_ok());
+    }
+    match lstat(path.as_c_str()).map(|it| it.st_mode & libc::S_IFMT) {
+        Ok(_) if argument.purpose == Use::Create => Err(Errno::EEXIST),
+        Ok(libc::S_IFCHR | libc::S_IFSOCK) if argument.opens => Ok(false),
+        Err(error) if error != Errno::ENOENT || !argument.may_create => Err(error),
+        _ => lookup.ask(path, argument.purpose).map(|()| true),
+    }
+}
+
+/// Whether a link in `/proc` leads to a file in a directory, unlike a pipe or a deleted file.
+fn has_name(target: &[u8]) -> bool {
+    target.starts_with(b"/") && !target.ends_with(DELETED)
 }
 
 fn is_in(entries: &[PathBuf], path: &[u8]) -> bool {

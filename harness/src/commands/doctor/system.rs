@@ -81,7 +81,6 @@ fn check_in_temporary_directory(mut subject: Target, decision: &Decision, keeps_
 /// Runs the checks and prints their results. Returns the exit code.
 fn run_checks(subject: &Target, directory: &Path, site: &Site) -> u8 {
     log::install(false, 0);
-    site::prepare_private_view(site);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()

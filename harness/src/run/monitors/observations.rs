@@ -6,7 +6,7 @@ use crate::plan::Plan;
 use crate::plan::systems::image;
 use cluster::{Cluster, NodeState};
 use futures_util::future::join_all;
-use results::observations::{Observations, ProbeFailure, Storage};
+use results::observations::{Observations, ProbeFailure, Storage, WrittenFiles};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -20,19 +20,16 @@ pub async fn collect(
     has_had_primary: bool,
     channel: Option<PathBuf>,
 ) -> Observations {
-    // Only timed faults use the real files.
-    let real_state = || {
-        plan.has_main_phase().then(|| {
-            cluster
-                .node_files()
-                .state_in_view()
-                .or_else(|| cluster.open_real_file())
-        })?
-    };
+    let real_state = || plan.system.real_files.then(|| cluster.open_real_file())?;
+    let written = cluster.written_files();
     Observations {
         meeting_point: channel
             .or_else(real_state)
             .map(|path| path.to_string_lossy().into_owned()),
+        written_files: written.first().map(|first| WrittenFiles {
+            count: written.len(),
+            first: first.to_string_lossy().into_owned(),
+        }),
         unlisted_ports: unlisted_ports(plan, cluster).await,
         unused_storage: unused_storage(plan, cluster),
         shared_file: cluster

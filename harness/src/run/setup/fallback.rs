@@ -23,7 +23,7 @@ pub async fn repeat_if_failed<T>(
     untraced: impl AsyncFnOnce(T) -> Result<Option<Attempt<T>>>,
 ) -> Result<Start<T>> {
     let cluster = cluster_of(&nodes);
-    let error = match (cluster.check_guards(), started, cluster.limit()) {
+    let error = match (cluster.check_files(), started, cluster.limit()) {
         (Err(guard), ..) => return Ok(Start::Traced(Err(guard.into()))),
         (_, Ok(()), _) => return Ok(Start::Traced(Ok(nodes))),
         (_, Err(error), Some(limit)) => error.context(format!("{limit}, which works only with namespaces")),
@@ -33,7 +33,7 @@ pub async fn repeat_if_failed<T>(
     let Some((nodes, started)) = untraced(nodes).await? else {
         return Ok(Start::Traced(Err(error)));
     };
-    Ok(match (cluster_of(&nodes).check_guards(), started) {
+    Ok(match (cluster_of(&nodes).check_files(), started) {
         (Err(guard), _) => Start::Refused(error, guard.into()),
         (_, Ok(())) => Start::Untraced(nodes, error),
         (_, Err(_)) => Start::Traced(Err(error)),

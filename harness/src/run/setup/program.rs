@@ -91,7 +91,11 @@ fn find_program(command: &CommandLine) -> Option<PathBuf> {
 async fn version(program: &Path, system: &System, command: &CommandLine) -> Option<String> {
     let mut isolated = std::process::Command::new(program);
     cluster::sandbox::leave_network(&mut isolated);
-    let _guard = cluster::cluster::protect_named_paths(system, &mut isolated);
+    let _guard = if system.real_files {
+        None
+    } else {
+        Some(cluster::cluster::forbid_changes(&mut isolated)?)
+    };
     let mut child = Command::from(isolated)
         .args(&system.version_args)
         .envs(&command.env)

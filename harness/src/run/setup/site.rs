@@ -1,11 +1,11 @@
 //! Prepares this process to run nodes: opens the site, and enters the sandbox if the site needs one.
 
-use crate::plan::Plan;
+use crate::plan::{Plan, systems};
 use crate::process::{self, error_text, exit, terminal};
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, ensure};
 use cluster::network::Addressing;
 use cluster::{Backend, Side, Site, sandbox};
-use descriptor::NodeRecipe;
+use descriptor::{NodeRecipe, System};
 
 /// Opens the site of a plan. Must be called before the process starts a thread.
 pub fn open(plan: &Plan) -> Result<Site> {
@@ -15,15 +15,15 @@ pub fn open(plan: &Plan) -> Result<Site> {
         .open(&plan.nodes, ports, &program, plan.needs_devices())?)
 }
 
-/// Gives a run without the sandbox the mount namespace that a private view of the files needs, if the machine allows that.
+/// Gives Maelstrom nodes, which run without the sandbox, the mount namespace that a private view of the files needs, if the machine allows that.
 /// Must be called before the process starts a thread.
 pub fn prepare_private_view(site: &Site) {
     // A machine may allow a user namespace and then refuse its IDs, which would leave this process without a user. The first
     // two probes are for the namespaces and their mounts.
     let has_namespaces =
         || cluster::probe::required().is_ok_and(|all| all.iter().take(2).all(|it| it.ok.is_ok()));
-    if !site.backend().info().needs_sandbox && has_namespaces() {
-        // The view names the obstacle if a node needs it.
+    if site.backend() == Backend::Messages && has_namespaces() {
+        // After an error, tracers provide the view.
         let _ = sandbox::separate_mounts();
     }
 }
@@ -54,12 +54,15 @@ pub fn enter(
     Ok(code)
 }
 
-/// Warns if nothing keeps nodes with these addresses from the user's files in `/tmp`.
-pub fn warn_if_unguarded(site: &Site, addressing: Addressing) {
-    if site.backend() == Backend::Proxy && addressing == Addressing::Real && !cluster::probe::has_guard() {
-        crate::ui::log::println_once(
-            "warning: the nodes can change your files in /tmp and /dev/shm, because they run without namespaces, a tracer \
-             and seccomp notifications",
-        );
-    }
+/// Fails if nothing would keep nodes with these addresses from the user's files.
+pub fn require_protection(site: &Site, addressing: Addressing, system: &System) -> Result<()> {
+    let needs_guard = site.backend() == Backend::Proxy && addressing == Addressing::Real;
+    // These write only to `{data}`.
+    let is_built_in = systems::BUILT_IN.iter().any(|it| it.descriptor == system.text);
+    ensure!(
+        !needs_guard || system.real_files || is_built_in || cluster::probe::has_guard(),
+        "the nodes could change your files, because they would run without namespaces, a tracer and seccomp notifications; \
+         to allow that, put `real_files = true` at the top of the descriptor"
+    );
+    Ok(())
 }

@@ -64,7 +64,7 @@ impl From<ViewError> for Interruption {
     fn from(error: ViewError) -> Interruption {
         match error {
             ViewError::Incomplete(_) => Interruption::IncompleteView,
-            ViewError::Impossible(reason) => Interruption::Failed(reason),
+            ViewError::Unobservable(_) | ViewError::Unserved(_) => Interruption::Failed(error.to_string()),
         }
     }
 }

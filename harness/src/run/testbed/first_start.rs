@@ -69,7 +69,7 @@ impl Testbed {
     /// Removes all that a failed start has left, except for the logs.
     async fn discard(self, directory: &RunDir) -> Result<()> {
         self.tasks.iter().for_each(JoinHandle::abort);
-        self.cluster.end_private_view().await?;
+        self.cluster.end_observation().await?;
         let capture = self.capture.is_some().then_some("capture.pcapng");
         self.finish().0.end().await;
         let mut names = capture.into_iter().chain(["history.jsonl"]);

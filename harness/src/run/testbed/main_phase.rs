@@ -59,6 +59,7 @@ impl Testbed {
             cluster: &self.cluster,
             recorder: &self.recorder,
             decrees: self.client_spec.decrees.as_ref().expect("rounds are for decrees"),
+            spec: &self.client_spec,
             stop: self.controls.stop.subscribe(),
             heal: self.controls.heal.subscribe(),
             paused: self.controls.paused.subscribe(),

@@ -1,9 +1,9 @@
-//! The part of a run that has a private view of the files: the first start of the nodes, and the stepped rounds.
+//! The part of a run in which tracers observe the files: the first start of the nodes, and the stepped rounds.
 
 use super::Testbed;
 use super::first_start::summary;
 use crate::plan::{Plan, TimedPart};
-use crate::process::{error_text, resources};
+use crate::process::error_text;
 use crate::run::setup::clients;
 use crate::run::stepped::{self, EXTENSIONS_MAX, SteppedRounds, Workers};
 use crate::ui::log;
@@ -14,11 +14,12 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 impl Testbed {
-    /// Starts the nodes and the clients in a private view, or on the real files if only those work.
+    /// Starts the nodes and the clients under observation, or without that if only this works.
     pub(super) async fn start_before_steps(&mut self, plan: &Plan) -> Result<()> {
         let Err(error) = self.start_in_view(plan).await else {
             return Ok(());
         };
+        self.cluster.check_files()?;
         let is_limit = self.cluster.check_view().is_err();
         if !plan.has_main_phase() || !is_limit && self.cluster.has_missed_hidden_file() {
             return Err(if is_limit {
@@ -28,16 +29,13 @@ impl Testbed {
             });
         }
         self.reconnect_clients()?;
-        self.cluster.end_private_view().await?;
+        self.cluster.end_observation().await?;
         self.start_and_monitor(plan).await?;
         self.open_clients(plan).await?;
         let reason = if is_limit {
             error_text(&error).lines().next().unwrap_or_default().to_owned()
         } else {
-            format!(
-                "they start only without the tracer and the private view of the files: {}",
-                summary(&error)
-            )
+            format!("they start only without the tracer: {}", summary(&error))
         };
         stepped::fall_back(&self.recorder, &reason, false);
         Ok(())
@@ -46,8 +44,7 @@ impl Testbed {
     /// Starts again whenever the view has to be extended.
     async fn start_in_view(&mut self, plan: &Plan) -> Result<()> {
         if self.cluster.view().is_none() {
-            self.cluster
-                .begin_private_view(None, resources::available_memory())?;
+            self.cluster.observe_files(None)?;
         }
         let view = self.cluster.view().expect("the view has begun");
         for _ in 0..EXTENSIONS_MAX {
@@ -63,7 +60,7 @@ impl Testbed {
                 biased;
                 error = view.failure() => match error {
                     ViewError::Incomplete(_) => tracing::debug!("{error}"),
-                    ViewError::Impossible(_) => return Err(error.into()),
+                    ViewError::Unobservable(_) | ViewError::Unserved(_) => return Err(error.into()),
                 },
                 started = start => return started,
             }
@@ -113,6 +110,7 @@ impl Testbed {
             }
             return Ok(None);
         }
+        self.cluster.check_files()?;
         self.progress.phase("restart", None);
         // A time limit that the user has set is kept.
         let is_refunded = result.is_fruitless && !plan.config.is_set("time_limit");
@@ -123,7 +121,7 @@ impl Testbed {
         };
         let restart = Instant::now();
         self.reconnect_clients()?;
-        self.cluster.end_private_view().await?;
+        self.cluster.end_observation().await?;
         self.start_and_monitor(plan).await.context(
             "the nodes started at first, but not after the reset that follows the stepped rounds; if a hook or a node \
              can be set up only once, pass --steps off, or write `steps = false` in the descriptor",

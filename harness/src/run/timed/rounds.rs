@@ -11,7 +11,7 @@
 mod faults;
 mod wave;
 
-use crate::client::{Client, DecreeResults};
+use crate::client::{Client, ClientSpec, DecreeResults};
 use crate::plan::Plan;
 use crate::recorder::Recorder;
 use crate::run::finished::TimedExits;
@@ -32,6 +32,7 @@ pub struct Rounds<'a> {
     pub cluster: &'a Arc<Cluster>,
     pub recorder: &'a Arc<Recorder>,
     pub decrees: &'a DecreeResults,
+    pub spec: &'a ClientSpec,
     /// Becomes true when no further round may begin.
     pub stop: watch::Receiver<bool>,
     /// Becomes true when no further fault may begin.
@@ -53,7 +54,7 @@ impl Rounds<'_> {
         for round in 1..=rounds::count(config.time_limit) {
             if round > 1 {
                 exits.judge(self.cluster, self.recorder, self.decrees);
-                self.reset()
+                self.reset(&mut proposers)
                     .await
                     .with_context(|| format!("cannot begin round {round}"))?;
             }
@@ -89,8 +90,10 @@ impl Rounds<'_> {
         proposers.end_round().await;
     }
 
-    async fn reset(&self) -> Result<()> {
-        self.cluster.reset().await?;
+    async fn reset(&self, proposers: &mut Proposers<'_>) -> Result<()> {
+        if self.cluster.reset().await? {
+            proposers.reconnect(self.cluster, self.spec)?;
+        }
         self.decrees.next_round();
         Ok(self.cluster.start_all().await?)
     }

@@ -85,6 +85,8 @@ fn registers_from_before_the_run_are_an_error_and_not_a_violation() {
     for workload in [REGISTERS, &REGISTERS.replace("{key}", "")] {
         let place = Place::new();
         let path = system_of_commands(&place, workload);
+        let descriptor = std::fs::read_to_string(&path).unwrap();
+        place.write("system.toml", &format!("real_files = true\n{descriptor}"));
         let arguments = format!("{path} --concurrency 1 --key-count 1 --op-limit 10");
         assert_valid(&place, &arguments, &["write", "read"]);
         let text = place.expect(255, &format!("test {arguments} {OPTIONS}"));

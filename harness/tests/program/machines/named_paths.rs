@@ -138,16 +138,22 @@ fn a_node_reaches_and_replaces_the_socket_of_a_running_server_without_removing_i
     let entries = Entries::new(&place);
     let dir = format!("/tmp/{}-directory", entries.0);
     std::fs::create_dir(&dir).unwrap();
-    let _server = std::os::unix::net::UnixListener::bind(format!("{dir}/socket")).unwrap();
-    shell(&place, &format!("chown -R 65534:65534 {dir}"));
-    let before = entries.describe(&place);
+    shell(&place, &format!("chown 65534:65534 {dir}"));
+    // The server has to be in the network namespace of the imitated machine.
+    let server = "import os, socket, subprocess, sys; path = sys.argv[1]; server = socket.socket(socket.AF_UNIX); \
+                  server.bind(path); server.listen(); before = os.stat(path).st_ctime_ns; code = subprocess.call(sys.argv[2:]); \
+                  assert os.stat(path).st_ctime_ns == before; os.unlink(path); sys.exit(code)";
     let python = "import os, socket, sys; path = sys.argv[1]; socket.socket(socket.AF_UNIX).connect(path); \
                   os.unlink(path); socket.socket(socket.AF_UNIX).bind(path)";
     let script = format!("[ $NODE != n1 ] || python3 -S -c '{python}' $NAMED/socket");
     let test = naming(&place, &dir, &script, "");
     for machine in ["open", "docker"] {
-        expect(&place, machine, 0, &format!("{test} {TIMED}"));
-        assert_eq!(entries.describe(&place), before, "{machine}");
+        expect(
+            &place,
+            machine,
+            0,
+            &format!("python3 -S -c '{server}' {dir}/socket {test} {TIMED}"),
+        );
     }
 }
 
@@ -254,8 +260,11 @@ fn the_remedy_for_a_change_that_an_overlay_refuses_works() {
     let test = naming(&place, &dir, &format!("[ $NODE != n1 ] || {rename}"), "");
     let text = expect(&place, "open", 255, &format!("{test} {TIMED}"));
     assert!(
-        text.contains("does not allow this change; pass --network proxy"),
+        text.contains("may have refused this change") && text.contains("`real_files = true`"),
         "{text}"
     );
     expect(&place, "open", 0, &format!("{test} {TIMED} --network proxy"));
+    shell(&place, "sed -i '1i real_files = true' system.toml");
+    expect(&place, "open", 0, &format!("{test} {TIMED}"));
+    shell(&place, &format!("test -d {dir}/new"));
 }

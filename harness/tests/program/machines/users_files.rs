@@ -3,9 +3,9 @@
 use super::containers::{expect, prepared};
 use super::same_network::{STEPPED, TIMED};
 use crate::place::Place;
-use crate::stepped::resets::{shell, system};
+use crate::stepped::resets::{assert_no_obstacle, hook, shell, system};
 use tempfile::TempDir;
-use test_support::{GO, require};
+use test_support::{FUSE, GO, require};
 
 /// Directories with the same name and the file `state`, in `/tmp`, `/dev/shm` and `/var/tmp`. The file `name` has that name.
 struct UsersFiles([TempDir; 3]);
@@ -69,9 +69,7 @@ fn temporary_directories_are_private_in_every_phase() {
 fn without_a_tracer_a_node_is_stopped_before_it_changes_an_older_file_in_tmp() {
     let place = prepared();
     let files = UsersFiles::new(&place);
-    let paxos = include_str!("../../../../cluster/systems/paxos.toml");
-    let wrapper = r#"command = ["sh", "-ec", 'cd {dir}; . ./script; exec "$@"', "sh", "#;
-    place.write("system.toml", &paxos.replacen("command = [", wrapper, 1));
+    place.write("system.toml", &paxos_with_script(". ./script"));
     let test = "test system.toml --node-count 3";
     let machine = "no-tun,no-namespaces,no-ptrace";
     place.write("script", "file=$(mktemp -p /tmp); echo new >$file; rm $file");
@@ -107,43 +105,157 @@ fn the_view_follows_the_right_process_in_a_container_or_holds_its_call() {
     files.assert_unchanged();
 }
 
+/// The names, times and contents of the files in `mine`.
+const LISTING: &str = "ls -lRi --full-time mine; grep -r . mine | sort";
+
+const CREATE: &str = "mkdir -p mine/tree/a/b/c/d/e/f mine/tree/a/g/h/i/j/k; touch mine/lock
+    for file in journal log removed tree/a/b/c/d/e/f/deep; do echo old >mine/$file; done";
+
+/// Fails if it finds a trace of an earlier cluster, or does not see its own changes.
+const CHANGE: &str = r#"if [ $NODE = n1 ] && mkdir $DATA/started; then
+        [ $(cat mine/journal) = old ]; echo new >>mine/journal; grep -q new mine/journal
+        cp mine/lock $DATA; python3 -S -c 'import shutil; shutil.rmtree("mine/tree/a/g")'
+        echo new >mine/log; rm -r mine/removed mine/tree; mkdir mine/fresh; echo new >mine/fresh/state
+        [ "$(echo mine/*)" = "mine/fresh mine/journal mine/lock mine/log" ]
+        echo new >/var/tmp/$(cat name)/state
+    fi"#;
+
+/// No text of the descriptor names the files that this changes.
+const HOOK: &str = r#"grep -q new mine/fresh/state; rm /tmp/`cat name`/state; P=/dev/shm/; rm $P$(cat name)/stat[[:alpha:]]"#;
+
 #[test]
 #[ignore = "needs root, namespaces, Python"]
-fn doctor_leaves_no_state_beside_the_program_or_names_it() {
+fn no_phase_on_any_machine_changes_a_file_and_the_run_keeps_what_was_written() {
     let place = prepared();
-    system(&place, "echo value >>values.json", "");
-    expect(&place, "open", 0, "./harness doctor system.toml");
-    shell(&place, "test ! -e values.json");
-    let text = expect(&place, "docker", 0, "./harness doctor system.toml");
+    let files = UsersFiles::new(&place);
+    shell(&place, CREATE);
+    place.write("hook.sh", HOOK);
+    let test = system(&place, CHANGE, &hook("ready", "command", "sh -e hook.sh"));
+    expect(&place, "open", 0, "true");
+    let before = shell(&place, LISTING);
+    let both_phases =
+        "--nemesis partition --steps on --time-limit 5m --round-limit 2 --op-limit 5 --evidence off";
+    for (machine, command) in [
+        ("open", "doctor system.toml".to_owned()),
+        ("docker", "doctor system.toml".to_owned()),
+        ("open", format!("{test} {both_phases}")),
+        ("docker", format!("{test} {both_phases}")),
+        ("docker-manual", format!("{test} {TIMED}")),
+        ("podman", format!("{test} {TIMED}")),
+    ] {
+        let text = expect(&place, machine, 0, &format!("./harness {command}"));
+        assert_eq!(shell(&place, LISTING), before, "{machine} {command}");
+        files.assert_unchanged();
+        assert_no_obstacle(&text);
+        if command.starts_with("test") {
+            assert!(text.contains("mine/fresh/state and 3 other files"), "{text}");
+            let kept = |name| place.read(&format!("files{}/mine/{name}", place.directory.path().display()));
+            assert_eq!(["journal.appended", "log", "fresh/state"].map(kept), ["new\n"; 3]);
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, FUSE, Python"]
+fn clock_and_disk_faults_work_in_the_private_view() {
+    require(&[FUSE]);
+    let place = prepared();
+    let files = UsersFiles::new(&place);
+    shell(&place, CREATE);
+    let (test, before) = (system(&place, CHANGE, ""), shell(&place, LISTING));
+    let faults = "--nemesis clock,disk,kill --nemesis-interval 0.3 --steps off --seed 1";
+    place.expect(
+        0,
+        &format!("{test} {faults} --rate 20 --time-limit 4 --evidence off"),
+    );
+    let history = place.read("history.jsonl");
+    assert!(history.contains("clock") && history.contains("disk"), "{history}");
+    let doctor = test.replacen("test", "doctor", 1);
+    place.expect(0, &format!("{doctor} --with clock,disk"));
+    assert_eq!(shell(&place, LISTING), before);
+    files.assert_unchanged();
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn the_programs_of_a_cluster_share_their_locks() {
+    let place = prepared();
+    shell(&place, CREATE);
+    let script =
+        "[ $NODE != n1 ] || { exec 7<mine/tree 8<mine/lock 9>>mine/journal; flock 7; flock 8; flock 9; }";
+    let is_locked = "touch mine/tree/new; for it in tree lock journal; do if flock -n mine/$it true; then exit 1; fi; done";
+    let test = system(&place, script, &hook("ready", "command", is_locked));
+    for machine in ["open", "docker"] {
+        expect(&place, machine, 0, &format!("./harness {test} {TIMED}"));
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn a_copy_gives_a_program_no_further_rights() {
+    let place = prepared();
+    let script = "for file in /etc/passwd /etc/new; do if echo >>$file; then exit 1; fi; done 2>/dev/null";
+    let test = system(&place, script, "");
+    for machine in ["open", "docker"] {
+        expect(&place, machine, 0, &format!("./harness {test} {STEPPED}"));
+    }
+}
+
+#[test]
+#[ignore = "needs root, namespaces, Python"]
+fn without_a_view_a_change_is_stopped_and_the_named_key_allows_it() {
+    let place = prepared();
+    place.write(
+        "system.toml",
+        &paxos_with_script("echo started >>node.log || true"),
+    );
+    let machine = "no-tun,no-namespaces,no-ptrace";
+    let test = format!("./harness test system.toml --node-count 3 {TIMED}");
+    let text = expect(&place, machine, 255, &test);
     assert!(
-        text.contains("have changed 1 file outside {data}") && text.contains("/values.json"),
+        text.contains("/node.log, and was stopped") && text.contains("`real_files = true`"),
         "{text}"
     );
+    shell(
+        &place,
+        "test ! -e node.log; sed -i '1i real_files = true' system.toml",
+    );
+    for machine in [machine, "docker", "open"] {
+        expect(&place, machine, 0, &test);
+        shell(&place, "rm node.log");
+    }
 }
 
-/// Checks that the nodes get no steps in Docker until `fix` has followed the advice.
-fn follow_remedy(place: &Place, script: &str, advice: &str, fix: &str) {
-    let test = format!("./harness {} {STEPPED}", system(place, script, ""));
-    let text = expect(place, "docker", 255, &test);
-    assert!(text.contains(advice), "{text}");
-    shell(place, fix);
-    expect(place, "docker", 0, &test);
+/// The built-in Paxos, each of whose nodes first runs a script in the descriptor's directory.
+fn paxos_with_script(script: &str) -> String {
+    let paxos = include_str!("../../../../cluster/systems/paxos.toml");
+    let wrapper = format!(r#"command = ["sh", "-ec", 'cd {{dir}}; {script}; exec "$@"', "sh", "#);
+    paxos.replacen("command = [", &wrapper, 1)
 }
 
 #[test]
-#[ignore = "needs root, namespaces, Python"]
-fn the_remedy_for_a_log_beside_the_program_works() {
-    follow_remedy(
-        &prepared(),
-        "echo started >>node.log",
-        "a symbolic link into /tmp",
-        "ln -s /tmp/node.log",
+fn timed_faults_leave_a_log_beside_the_descriptor_as_it_was() {
+    let place = Place::new();
+    let log = place.write("node.log", "old\n");
+    place.write(".env", "PASSWORD=made-up\n");
+    let script = "echo {node} >>node.log; [ {node} != n1 ] || sed -i s/PASSWORD/TOKEN/ .env; true";
+    let descriptor = place.write("system.toml", &paxos_with_script(script));
+    let text = place.expect_words(0, &format!("test {descriptor} --node-count 3 {TIMED}"));
+    assert!(
+        text.contains("and 1 other file. Your files are unchanged"),
+        "{text}"
+    );
+    assert_eq!(std::fs::read_to_string(&log).unwrap(), "old\n");
+    assert_eq!(place.read(&format!("files{log}.appended")).lines().count(), 3);
+    assert_eq!(
+        shell(&place, "cat .env; find store -name .env"),
+        "PASSWORD=made-up\n"
     );
 }
 
 #[test]
 #[ignore = "needs root, namespaces, Python, Go, npm"]
-fn soak_the_remedies_for_go_run_and_npm_start_work() {
+fn soak_go_run_and_npm_start_are_stepped_without_namespaces() {
     require(&[GO]);
     let place = prepared();
     shell(
@@ -151,20 +263,9 @@ fn soak_the_remedies_for_go_run_and_npm_start_work() {
         r#"rm *.c *.go; echo 'module server' >go.mod; echo 'package main; func main() {}' >main.go"#,
     );
     expect(&place, "docker", 0, "go run .");
-    let build = r#"build = "go build -o server .""#;
-    follow_remedy(
-        &place,
-        "go run .",
-        build,
-        &format!("sed -i '1i {build}' system.toml; sed -i 's|go run .|./server|' node.sh"),
-    );
     place.write("package.json", r#"{"scripts": {"start": "env"}}"#);
-    let variable = r#"env = { npm_config_cache = "/tmp/npm" }"#;
-    let fix = format!(r"sed -i '/^\[node]/a {variable}' system.toml");
-    follow_remedy(
-        &place,
-        r#"exec npm --no-update-notifier start -- "$@""#,
-        variable,
-        &fix,
-    );
+    for script in ["go run .", r#"exec npm --no-update-notifier start -- "$@""#] {
+        let test = format!("./harness {} {STEPPED}", system(&place, script, ""));
+        expect(&place, "docker", 0, &test);
+    }
 }

@@ -54,6 +54,7 @@ fn the_runs_of_a_campaign_take_turns_if_their_nodes_share_a_real_file() {
     let place = Place::new();
     let campaign = system(&place, "[ $NODE != n1 ] || { exec 9<>state; flock -n 9; }", "")
         .replacen("test", "campaign", 1);
+    shell(&place, "sed -i '1i real_files = true' system.toml");
     let text = place.expect_words(
         0,
         &format!("{campaign} --runs 2 --jobs 2 -- --nemesis none --rate 30 --op-limit 100 --evidence off"),

@@ -1,5 +1,6 @@
 //! Stepped rounds never change the user's files, and the limits of their private view never become findings.
 
+use crate::machines::same_network::TIMED;
 use crate::place::{HARNESS, Place, processes_of, wait_until};
 use crate::stepped::resets::{CANNOT_STEP, hook, shell, system};
 use nix::sys::signal::{Signal, kill};
@@ -68,7 +69,7 @@ fn runs_that_are_killed_at_random_moments_leave_the_files_as_they_were() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_user_without_root_has_a_view_for_each_cluster_that_grows_on_demand() {
+fn a_user_without_root_has_a_view_for_each_cluster() {
     let (place, elsewhere) = (Place::new(), tempfile::tempdir_in("/var/tmp").unwrap());
     let outside = elsewhere.path().display();
     shell(&place, &format!("{CREATE_FILES}; chmod 777 {outside}"));
@@ -85,7 +86,7 @@ fn a_user_without_root_has_a_view_for_each_cluster_that_grows_on_demand() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_limit_of_the_view_is_named_and_leads_to_timed_faults() {
+fn a_limit_of_the_view_ends_the_run_and_the_real_files_lead_to_timed_faults() {
     require(&[NAMESPACES, PYTHON]);
     let rename = "python3 -S -c 'import os, sys; os.rename(*sys.argv[1:])'";
     for (before, script, reason) in [
@@ -104,27 +105,58 @@ fn a_limit_of_the_view_is_named_and_leads_to_timed_faults() {
         let place = Place::new();
         shell(&place, before);
         let test = system(&place, &format!("[ $NODE = n1 ] || exec \"$@\"\n{script}"), "");
-        let text = place.expect_words(
-            0,
-            &format!("{test} --nemesis partition --evidence off --steps on --time-limit 5m --round-limit 3 --op-limit 10"),
+        let test = format!(
+            "{test} --nemesis partition --evidence off --steps on --time-limit 5m --round-limit 3 --op-limit 10"
         );
-        assert!(text.contains(CANNOT_STEP) && text.contains(reason), "{text}");
+        let text = place.expect_words(255, &test);
+        assert!(
+            text.contains(reason) && text.contains("`real_files = true`"),
+            "{text}"
+        );
+        shell(&place, "sed -i '1i real_files = true' system.toml");
+        let text = place.expect_words(0, &test);
+        assert!(
+            text.contains(CANNOT_STEP) && text.contains("no reset could undo"),
+            "{text}"
+        );
     }
 }
 
 #[test]
 #[ignore = "needs namespaces"]
-fn no_name_permits_a_write_to_a_real_file_and_a_runtime_does_without_its_cache() {
-    for (script, code) in [("echo x >>wal.log", "255"), ("! mkdir __pycache__", "0")] {
+fn a_directory_with_a_mount_below_it_takes_new_files_and_protects_older_ones() {
+    for (script, steps, code) in [
+        (
+            "echo x >>new.log; echo x >mounted/file; echo x >>deep/wal.log",
+            "only",
+            "0",
+        ),
+        (
+            "echo x >>new.log; echo x >mounted/file; echo x >>deep/wal.log",
+            "off",
+            "0",
+        ),
+        ("echo x >>wal.log", "only", "255"),
+        ("echo x >>wal.log", "off", "255"),
+    ] {
         let place = Place::new();
-        let test = system(&place, script, "") + &one_step(&place);
-        // The kernel allows no overlay above a mount point.
-        let run = format!("mkdir mounted; mount -t tmpfs none mounted; {HARNESS} {test} >out 2>&1; echo $?");
+        shell(&place, "mkdir mounted deep; touch wal.log deep/wal.log");
+        let options = match steps {
+            "only" => one_step(&place),
+            _ => format!(" {TIMED}"),
+        };
+        let test = system(&place, script, "") + &options;
+        let run = format!("mount -t tmpfs none mounted; {HARNESS} {test} >out 2>&1; echo $?; ls mounted");
         let printed = shell(
             &place,
-            &format!("unshare -rm sh -c '{run}'; test ! -e wal.log; test ! -e __pycache__"),
+            &format!("unshare -rm sh -c '{run}'; test ! -e new.log; cat wal.log deep/wal.log"),
         );
-        assert_eq!(printed.trim(), code, "{}", shell(&place, "cat out"));
+        let output = shell(&place, "cat out");
+        assert_eq!(printed.trim(), code, "{output}");
+        assert!(
+            code == "0" || output.contains("wal.log") && output.contains("real_files"),
+            "{output}"
+        );
     }
 }
 

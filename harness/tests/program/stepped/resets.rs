@@ -47,7 +47,7 @@ pub fn shell(place: &Place, script: &str) -> String {
         .current_dir(&place.directory)
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}", err(&output));
+    assert!(output.status.success(), "{}{}", out(&output), err(&output));
     out(&output)
 }
 
@@ -87,11 +87,7 @@ fn every_round_begins_with_the_files_from_before_the_run() {
         echo start >>log"#;
     let text = run(&place, 0, &system(&place, script, ""));
     assert_no_obstacle(&text);
-    assert_eq!(
-        shell(&place, "cat n1/log"),
-        "old\nstart\n",
-        "only the timed faults see the real files"
-    );
+    shell(&place, "diff -r n1 original");
 }
 
 #[test]

@@ -113,6 +113,7 @@ fn state_that_survives_the_reset_is_an_error_and_not_a_violation() {
         "system.toml",
         r#"name = "leak"
         description = "keeps its decision beside the descriptor"
+        real_files = true
         nodes = 1
         [node]
         command = ["sh", "-c", "echo ready; exec sleep 600"]

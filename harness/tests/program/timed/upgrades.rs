@@ -197,7 +197,7 @@ fn an_upgrade_runs_the_hooks_and_writes_the_files_of_its_version() {
         .unwrap();
     let output_text = format!("{}{}", out(&output), err(&output));
     assert_valid_history(&place.results(), &["propose", "read"]);
-    let steps = std::fs::read_to_string(place.directory.path().join("steps")).unwrap();
+    let steps = place.read(&format!("files{}/steps", place.directory.path().display()));
     assert_eq!(steps, "before n1\nafter\n", "{output_text}");
     assert_eq!(place.read("nodes/n2/data/node.conf"), "release 2 of n2");
 }

@@ -65,10 +65,7 @@ fn run(
     let mut system = plan.system.clone();
     systems::unpack(&mut system, &run)?;
     let cluster = Arc::new(nodes::create_cluster(plan, system, &run, site, epoch, None)?);
-    cluster.begin_private_view(
-        Some(view),
-        resources::available_memory().map(|bytes| bytes / workers as u64),
-    )?;
+    cluster.observe_files(Some(view))?;
     let recorder = Arc::new(Recorder::of_side_run(plan, &run.join("history.jsonl"), epoch)?);
     nodes::record_exits(&cluster, &recorder);
     let spec = clients::spec(plan, &cluster, &recorder, run.join("clients"));

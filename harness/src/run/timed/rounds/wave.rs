@@ -1,8 +1,10 @@
 //! The clients in a run of rounds: which values they propose, and how long the round waits for responses.
 
-use crate::client::{Client, DecreeResults};
+use crate::client::{Client, ClientSpec, DecreeResults};
 use crate::plan::Plan;
 use crate::plan::workload::{Argument, PlannedOperation};
+use anyhow::Result;
+use cluster::Cluster;
 use descriptor::Values;
 use history::EventType;
 use nemesis::random::{log_uniform, stream};
@@ -125,6 +127,16 @@ impl<'a> Proposers<'a> {
             let deadline = Instant::now() + Duration::from_millis(5);
             self.collect(usize::MAX, deadline, deadline).await;
         }
+    }
+
+    /// Ends the connections and the programs of the clients, between two rounds.
+    pub fn reconnect(&mut self, cluster: &Cluster, spec: &ClientSpec) -> Result<()> {
+        let clients = self
+            .idle
+            .drain(..)
+            .map(|client| client.reconnected(cluster, spec));
+        self.idle = clients.collect::<Result<_>>()?;
+        Ok(())
     }
 
     /// The clients in their order, after the end of the last round.

@@ -11,6 +11,7 @@ import os
 import shutil
 import socket
 import stat
+import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -69,6 +70,11 @@ def replace(path: Path) -> None:
     os.rename(f"{path}.new", path)
 
 
+def move(path: Path) -> None:
+    if subprocess.call(["mv", path, f"{path}.new"], stderr=subprocess.DEVNULL):
+        raise OSError(f"cannot move {path}")
+
+
 def remove(path: Path) -> None:
     if stat.S_ISDIR(path.lstat().st_mode):
         shutil.rmtree(path)
@@ -91,7 +97,7 @@ CHANGES: dict[str, Callable[[Path], object]] = WRITES | {
     "chmod": lambda path: path.chmod(0o500),
     "utime": lambda path: os.utime(path, (1, 1)),
     "create": lambda path: (path / "deep/new").mkdir(),
-    "rename": lambda path: shutil.move(path, f"{path}.new"),
+    "rename": move,
     "remove": remove,
 }
 KINDS = [*SIZES, "directory", "link", "pipe", "socket"]
