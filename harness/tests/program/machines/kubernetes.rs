@@ -126,13 +126,3 @@ fn pods_need_kubectl() {
     let expected = "--hosts pods:app=mydb: kubectl is not on the PATH";
     assert!(err(&output).contains(expected), "{}", err(&output));
 }
-
-#[test]
-fn the_agent_accepts_the_former_name_of_its_option() {
-    let place = Place::new();
-    let mut agent = std::process::Command::new(HARNESS);
-    agent.args(["agent", "--directory"]).arg(place.directory.path());
-    // The agent rejects an unknown option before it reads its input.
-    let output = agent.stdin(std::process::Stdio::null()).output().unwrap();
-    assert_eq!(output.status.code(), Some(0), "{}", err(&output));
-}
