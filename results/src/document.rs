@@ -46,6 +46,7 @@ mod reason;
 mod remarks;
 pub mod replays;
 pub mod restarts;
+pub mod round;
 pub(crate) mod run_info;
 mod search;
 mod short_partitions;
@@ -67,8 +68,8 @@ use crash_points::CrashPoints;
 pub use crashes::{CrashRow, crash_signature};
 pub use elements::{ElementList, ElementRow, ElementsRow};
 pub use errors::ErrorRow;
-pub use evidence::Failure;
 pub use evidence::conclusion::{Certainty, Conclusion, Finding, FindingKind, Outcome, WORST_FIRST, verdicts};
+pub use evidence::{Failure, TRACE_FILE};
 pub use faults::FaultRow;
 pub use ground::Ground;
 pub use groups::GroupRow;
@@ -84,7 +85,7 @@ use restarts::RestartRow;
 pub use run_info::{Environment, ProgramFile, RunInfo, Scenario, SystemRow};
 pub use spans::SpanRow;
 pub(crate) use stepped::shown_trace;
-pub use stepped::{STEPS_FILE, TRACE_FILE, put_stepped_violation_first};
+pub use stepped::{STEPS_FILE, put_stepped_violation_first};
 pub use undecided::{SampleRow, SuspectRow, UndecidedRow, UnknownRow};
 pub use unknown_updates::UnknownUpdatesRow;
 pub use versions::VersionsRow;
@@ -221,7 +222,7 @@ pub struct Results {
     pub steps_violation: Option<ViolationRow>,
     /// The history and the check behind `steps_violation`, without redaction.
     #[serde(skip)]
-    pub round: Option<evidence::round::Round>,
+    pub round: Option<round::Round>,
     /// Whether the descriptor has `reads_may_lag`.
     #[serde(skip)]
     pub(crate) reads_may_lag: bool,

@@ -2,12 +2,14 @@
 //!
 //! The verdict follows from these three lists. Outputs match on them, and never on a sentence.
 //!
-//! Read next: `decide` for how the lists are filled and ranked.
+//! Read next: `decide` for how the lists are filled and ranked, `excuse` for stalls that are only suspected.
 
 mod decide;
+mod excuse;
 mod outcome;
 
-pub use decide::{Facts, failed_rules, is_root_cause, is_violated};
+pub use decide::{Facts, StepsEnding, failed_rules, is_root_cause, is_violated};
+pub use excuse::{StallExcuse, only_primary_serves};
 pub use outcome::{Outcome, WORST_FIRST, verdicts};
 
 use crate::{Failure, Rule, SetAside, crashes, table};
@@ -43,6 +45,9 @@ pub struct Finding {
     pub sentence: String,
     /// Whether this is the finding that the run's `steps.json` ends in.
     pub is_stepped: bool,
+    /// Why a stall under timed faults is only suspected. Absent for other findings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub excuse: Option<StallExcuse>,
 }
 
 /// The kinds of finding. Of two findings with the same certainty, the earlier kind is the graver one.
@@ -74,6 +79,18 @@ pub enum Certainty {
 }
 
 impl Finding {
+    /// A finding without steps and without an excuse.
+    pub fn new(kind: FindingKind, certainty: Certainty, code: &str, sentence: &str) -> Finding {
+        Finding {
+            kind,
+            certainty,
+            code: code.to_owned(),
+            sentence: history::text::line(sentence),
+            is_stepped: false,
+            excuse: None,
+        }
+    }
+
     /// The evidence rule that reports the finding. `None` if the checker reports it.
     pub fn rule(&self) -> Option<&str> {
         match self.kind {

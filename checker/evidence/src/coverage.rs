@@ -18,8 +18,10 @@ mod recovery;
 
 use history::timeline::{FaultSpan, faults, phases};
 use history::{Fault, History, Outcome, Phase};
-use intervals::{any_contains, containing, contains, fully_active_ns, lasted_ns, merged, shared_ns};
+pub(crate) use intervals::merged;
+use intervals::{any_contains, containing, contains, fully_active_ns, lasted_ns, shared_ns};
 pub use names::FaultNames;
+pub(crate) use progress::needs_failover;
 pub use progress::{Allowance, FAILOVER_WAIT_NS, Failover, LiveProgress, Progress, Stall};
 use quorum::Outages;
 pub use recovery::Recovery;

@@ -1,5 +1,6 @@
 //! A builder for synthetic runs, and tests of the rules' messages about them.
 
+mod excuses;
 mod liveness;
 
 use crate::{Coverage, Failure, Rule, Writer};
@@ -86,7 +87,7 @@ impl Run {
     }
 
     /// Builds the history. `outcome` takes the time in milliseconds, the node and the function of an
-    /// operation. It returns the type of the completion, `not-sent`, `slow` for a success after a second, or an empty string to skip the operation.
+    /// operation. It returns the type of the completion, a cause such as `not-sent` for a failure, `slow` for a success after a second, or an empty string to skip the operation.
     pub fn history(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> History {
         let phase = |(ms, phase): (u64, &str)| {
             let line = json!({"process": "harness", "type": "info", "f": "phase", "value": phase});
@@ -121,7 +122,7 @@ impl Run {
             // Without a response, a client times out after a second.
             let took_ms = if kind == "info" || is_slow { 1_000 } else { 20 };
             let mut completion = event(kind, &result);
-            if kind == "not-sent" {
+            if !["ok", "fail", "info"].contains(&kind) {
                 (completion["type"], completion["error_cause"]) = (json!("fail"), json!(kind));
             }
             lines.push((ms + took_ms, completion));

@@ -2,6 +2,7 @@
 //!
 //! Each failed rule points to some operations, such as the updates with an unknown outcome. The advice follows
 //! from the dominant cause among those operations, and names only options that have an effect in this run.
+//! Advice follows the conclusion, and decides nothing.
 //!
 //! Read next: `causes` for the classification, `operations` for the choice of the advice, `options` for the
 //! options in effect. `responses`, `load`, `stalls` and `faults` word the advice for their causes.
@@ -20,11 +21,11 @@ mod tests;
 pub(super) use causes::cause_of;
 pub use options::Flag;
 
-use super::{Checked, Results};
+use super::{Checked, Ground, Results};
 use crate::text::line;
 use evidence::conclusion::is_root_cause;
 use evidence::coverage::Coverage;
-use evidence::{Rule, SetAside, table};
+use evidence::{Rule, table};
 use history::History;
 use options::Options;
 pub(super) use options::{doctor_arguments, run_command};
@@ -78,14 +79,12 @@ impl AdviceRow {
     }
 
     /// The advice for the failed rules that count, which are ordered from causes to effects.
-    pub(super) fn all(
-        results: &Results,
-        checked: Checked<'_>,
-        set_aside: &[SetAside],
-        failed: &[&Rule],
-    ) -> Vec<AdviceRow> {
+    pub(super) fn all(results: &Results, checked: Checked<'_>, failed: &[&Rule]) -> Vec<AdviceRow> {
         let (history, coverage) = (checked.history, checked.coverage);
-        let Some(info) = &results.run else {
+        let lacks_evidence = results.ground() == Ground::MissingEvidence
+            && results.unknown.is_none()
+            && !results.has_machine_limit();
+        let Some(info) = results.run.as_ref().filter(|_| lacks_evidence) else {
             return Vec::new();
         };
         // The calls between the programs have not arrived, so any other advice would be a guess.
@@ -101,7 +100,6 @@ impl AdviceRow {
             results,
             history,
             coverage,
-            set_aside,
             options: Options { info, history },
         };
         let mut all: Vec<AdviceRow> = Vec::new();
@@ -126,11 +124,6 @@ impl AdviceRow {
             }
         }
         all
-    }
-
-    /// Whether the cause is in the descriptor, the load or the harness, so that a correct system could have stalled.
-    pub(super) fn may_excuse_stall(&self) -> bool {
-        ![STANDSTILL, "failed-restart", "slow-recovery"].contains(&self.cause.as_str())
     }
 
     /// Whether both have the same cause, or set the same flag.
@@ -190,7 +183,6 @@ struct Run<'a> {
     results: &'a Results,
     history: &'a History,
     coverage: &'a Coverage,
-    set_aside: &'a [SetAside],
     options: Options<'a>,
 }
 
@@ -217,7 +209,7 @@ impl Run<'_> {
                 evidence::agreement::REMEDY,
             )),
             table::NO_RECURRING_DOUBT => {
-                let (.., doubt) = evidence::set_aside::recurring(self.set_aside)?;
+                let (.., doubt) = evidence::set_aside::recurring(&self.results.conclusion.set_aside)?;
                 Some(AdviceRow::new(
                     &doubt.excuse,
                     "",

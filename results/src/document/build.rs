@@ -14,7 +14,6 @@ use evidence::conclusion::{Facts, failed_rules};
 use evidence::coverage::Coverage;
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
-use std::borrow::Cow;
 use std::path::Path;
 
 /// A checked history, from which results are built.
@@ -62,7 +61,7 @@ impl Results {
         })
     }
 
-    /// Builds the results of a check. Their conclusion does not change afterwards.
+    /// Builds the results of a check, in three stages that never go back: conclude, describe, advise.
     pub fn of(checked: Checked<'_>) -> Results {
         let Checked {
             info,
@@ -78,68 +77,58 @@ impl Results {
         rules.extend(availability::rule(info, history));
         let set_aside = evidence::set_aside::all(history, analysis.model, diagnoses, coverage);
         rules.extend(evidence::set_aside::rule(&set_aside));
-        let (crashes, failed) = (
-            evidence::crashes(history, &coverage.faults),
-            failed_rules(&rules, strictness),
-        );
+        let crashes = evidence::crashes(history, &coverage.faults);
+        let trace = stepped::recorded_trace(checked);
+        let conclusion = Conclusion::decide(Facts {
+            history,
+            analysis,
+            coverage,
+            rules: &rules,
+            strictness,
+            crashes: &crashes,
+            set_aside,
+            steps: trace.iter().flatten().find_map(|it| stepped::ending(it, checked)),
+        });
+
+        let failed = failed_rules(&rules, strictness);
         let redaction = RunInfo::redaction_of(info);
         // The conclusion is derived from the original values, and the rows from redacted values.
-        let shown_history = redaction.history(history);
         let shown = Checked {
-            history: &shown_history,
+            history: &redaction.history(history),
             analysis: &redaction.analysis(analysis),
             ..checked
         };
-        let mut results = Results::undecided(shown, &rules, &crashes);
+        let mut results = Results::concluded(shown, conclusion, &rules, &crashes);
         results.disagreement = evidence::agreement::disagreement(history);
         // Cutting a line first could leave a part of a secret that no longer matches.
         results
             .disagreement
             .iter_mut()
             .for_each(|it| redaction.disagreement(it));
-        let steps_remark = checked.directory.and_then(|directory| {
+        if let Some(directory) = checked.directory {
             results.add_redacted_crash_logs(directory, &redaction);
-            results.add_steps(checked, directory, &redaction)
-        });
-        let mut is_stall_excused = results.never_worked();
-        if results.violations.is_empty() && results.unknown.is_none() {
-            results.advice = AdviceRow::all(&results, checked, &set_aside, &failed);
-            is_stall_excused |= results.advice.first().is_some_and(AdviceRow::may_excuse_stall);
-            if matches!(shown_history, Cow::Owned(_)) {
-                results.advice = AdviceRow::all(&results, shown, &set_aside, &failed);
-            }
         }
-        results.conclusion = Conclusion::decide(Facts {
-            history,
-            analysis,
-            rules: &rules,
-            strictness,
-            crashes: &crashes,
-            set_aside,
-            disagreement: results.shown_disagreement().as_ref(),
-            is_stall_excused,
-            trace: results.steps.as_ref(),
-            sentence_of_trace: results.sentence_of_trace(checked),
-            other_stalls: other_stalls(history),
-        });
-        results.verdict = results.conclusion.verdict();
-        results.exit_code = results.verdict.exit_code();
-        results.failure = results.conclusion.failure();
+        let steps_remark = results.add_steps(checked, trace, &redaction);
+        results.reword_findings(checked);
         results.reason = reason::of(&results, checked, &failed, &crashes);
-        if results.ground() != Ground::MissingEvidence || results.has_machine_limit() {
-            results.advice.clear();
-        }
+        results.add_groups(checked, &redaction);
+
+        results.advice = AdviceRow::all(&results, shown, &failed);
         results.remarks = remarks::all(&results, shown, &crashes);
         results.remarks.extend(steps_remark);
-        results.add_groups(checked, &redaction);
         // The trace is redacted already.
         let steps = results.steps.take();
         results.redact(redaction);
         Results { steps, ..results }
     }
 
-    /// The parts of the results that do not depend on the conclusion.
-    fn undecided(checked: Checked<'_>, rules: &[evidence::Rule], crashes: &[Crash]) -> Results {
+    /// The verdict, and the rows that need only the history and its check.
+    fn concluded(
+        checked: Checked<'_>,
+        conclusion: Conclusion,
+        rules: &[evidence::Rule],
+        crashes: &[Crash],
+    ) -> Results {
         let Checked {
             info,
             history,
@@ -169,6 +158,10 @@ impl Results {
             ]
         };
         let mut results = Results {
+            verdict: conclusion.verdict(),
+            exit_code: conclusion.verdict().exit_code(),
+            failure: conclusion.failure(),
+            conclusion,
             witness: has_witness.then(|| WitnessRow {
                 file: WITNESS_FILE.to_owned(),
             }),
@@ -252,20 +245,6 @@ impl Results {
             ..Results::default()
         }
     }
-}
-
-/// The sentences of the confirmed stalls whose steps are in further files.
-fn other_stalls(history: &History) -> Vec<String> {
-    let is_other_stall = |group: &steps::FindingGroup| {
-        matches!(group.signature, steps::Signature::Stall { .. })
-            && group.trace_file != TRACE_FILE
-            && group.examples.first().is_some_and(|it| !it.is_unconfirmed)
-    };
-    let stalls = evidence::finding_groups(history)
-        .into_iter()
-        .filter(is_other_stall);
-    let phrases = stalls.map(|group| groups::stall_phrase(&group.nodes, group.symptom.as_ref()));
-    phrases.map(|phrase| text::capitalized(&phrase) + ".").collect()
 }
 
 /// The run info without the program file and the crash points, which have their own sections.

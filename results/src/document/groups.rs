@@ -1,16 +1,16 @@
 //! The groups of similar findings of a search, and the commands that work on their step files.
 
-use super::stepped::{STEPS_FILE, TRACE_FILE, read_trace};
+use super::round::Round;
+use super::stepped::{STEPS_FILE, read_trace};
 use super::{Checked, FindingKind, Results, crash_signature};
 use crate::redaction::Redaction;
 use crate::story;
 use crate::text::{capitalized, count, counted, line, listed, visible};
-use evidence::round::Round;
-use evidence::{agreement, crashes};
+use evidence::{TRACE_FILE, agreement, crashes, stall_phrase};
 use history::exit::{ExitRecord, NodeExit};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use steps::{Circumstance, FindingGroup, Signature, StepKind, Symptom, Trace};
+use steps::{Circumstance, FindingGroup, Signature, StepKind, Trace};
 
 /// The most characters of a group's sentence in a summary or a report.
 const SENTENCE_CHARS_MAX: usize = 280;
@@ -100,21 +100,6 @@ pub fn features(signature: &Signature) -> Option<String> {
         }
         Signature::Stall { .. } => None,
     }
-}
-
-/// `a stall of n1 and n3, in which n3 keeps printing "full"`
-pub(super) fn stall_phrase(nodes: &[String], symptom: Option<&Symptom>) -> String {
-    let repeated = match symptom {
-        None => String::new(),
-        Some(Symptom::Silence) => ", in which no message repeats".to_owned(),
-        Some(Symptom::Output { node, text }) => {
-            format!(", in which {node} keeps printing \"{}\"", text.trim())
-        }
-        Some(Symptom::Message { node, text }) => {
-            format!(", in which {node} keeps sending \"{}\"", text.trim())
-        }
-    };
-    format!("a stall of {}{repeated}", listed(nodes, "and"))
 }
 
 impl Results {

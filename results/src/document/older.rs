@@ -39,6 +39,7 @@ impl Results {
             .extend(first.map(|(kind, certainty)| Finding {
                 kind,
                 certainty,
+                excuse: None,
                 code: code.to_owned(),
                 sentence: sentence.clone(),
                 is_stepped: match kind {

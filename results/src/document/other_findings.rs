@@ -1,8 +1,8 @@
 //! The sentences about the limits of the groups, and about the further findings in the runs of earlier versions.
 
 use super::Results;
-use super::groups::stall_phrase;
 use crate::text::{counted, line, listed, visible};
+use evidence::stall_phrase;
 use steps::OtherFinding;
 
 /// The most characters of the description of a stall, which quotes a node's output or message.

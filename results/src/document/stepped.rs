@@ -1,13 +1,14 @@
 //! Adds the record of a stepped round to the results.
 
+use super::round::{Round, violation_of};
 use super::violation::violation_row;
 use super::{Checked, CrashRow, FindingKind, Results, Subject, ViolationRow};
 use crate::redaction::Redaction;
 use crate::story::{self, Story};
 use crate::text::{capitalized, line, visible};
 use checker::{Analysis, Capability, Family, Fate, Model};
-use evidence::crashes;
-use evidence::round::{Round, violation_of};
+use evidence::conclusion::StepsEnding;
+use evidence::{TRACE_FILE, agreement, crashes};
 use history::History;
 use history::exit::NodeExit;
 use std::io::ErrorKind;
@@ -16,30 +17,42 @@ use steps::{Finding, Trace};
 
 /// The file in a run's directory with the steps of a stepped round, in the form that `--schedule` executes.
 pub const STEPS_FILE: &str = "steps.json";
-/// The file in a run's directory with the record of that round: a [`steps::Trace`] as JSON.
-pub const TRACE_FILE: &str = "trace.json";
 
 const FILE_MIB_MAX: u64 = 32;
 /// Longer messages and log lines are cut. `trace.json` has the whole texts.
 const TEXT_BYTES_MAX: usize = 4096;
 
+/// The steps of a run, or why its `trace.json` is unusable.
+pub(super) fn recorded_trace(checked: Checked<'_>) -> Result<Option<Trace>, String> {
+    let trace = checked
+        .directory
+        .map_or(Ok(None), |it| read_trace(it, TRACE_FILE))?;
+    // The timed part may have shown that the nodes stalled only because they were stepped.
+    let has_stall = evidence::stepped_stall(checked.history).is_some();
+    Ok(trace.filter(|trace| trace.finding() != Some(Finding::Stall) || has_stall))
+}
+
+pub(super) fn ending(trace: &Trace, checked: Checked<'_>) -> Option<StepsEnding> {
+    if trace.disagreement.is_some() {
+        Some(StepsEnding::Disagreement)
+    } else if trace.is_violation {
+        violation_of(trace, checked.history, checked.analysis).map(StepsEnding::Violation)
+    } else {
+        let is_bug = crashes::is_bug(&NodeExit::parse(&trace.exit.as_ref()?.status).ending);
+        Some(StepsEnding::Exit { is_bug })
+    }
+}
+
 impl Results {
-    /// Adds the steps from the run's `trace.json`, if it has one. Returns a remark about a replay or a damaged file.
+    /// Adds the result of [`recorded_trace`]. Returns a remark about a replay or a damaged file.
     pub(super) fn add_steps(
         &mut self,
         checked: Checked<'_>,
-        directory: &Path,
+        trace: Result<Option<Trace>, String>,
         redaction: &Redaction,
     ) -> Option<String> {
-        let remark = match read_trace(directory, TRACE_FILE) {
+        let remark = match trace {
             Ok(None) => None,
-            // The timed part has shown that the nodes stalled only because they were stepped.
-            Ok(Some(trace))
-                if trace.finding() == Some(Finding::Stall)
-                    && evidence::stepped_stall(checked.history).is_none() =>
-            {
-                return None;
-            }
             Ok(Some(mut trace)) => {
                 self.check_round(checked, &trace, redaction);
                 trace.headline = self.steps_violation.as_ref().map(|row| row.sentence.clone());
@@ -55,7 +68,7 @@ impl Results {
                  {STEPS_FILE} records them again."
             ))),
         };
-        if directory.join(STEPS_FILE).is_file() {
+        if checked.directory.is_some_and(|it| it.join(STEPS_FILE).is_file()) {
             self.files.insert("steps".to_owned(), STEPS_FILE.to_owned());
         }
         remark
@@ -85,8 +98,24 @@ impl Results {
         });
     }
 
+    /// Words the findings in the terms of the steps: their short keys, virtual times and step numbers.
+    pub(super) fn reword_findings(&mut self, checked: Checked<'_>) {
+        let of_trace = self.sentence_of_trace(checked);
+        let of_lines = self
+            .shown_disagreement()
+            .map(|it| format!("{}.", agreement::describe(&it)));
+        for finding in &mut self.conclusion.findings {
+            let sentence = match finding.kind {
+                FindingKind::Disagreement => &of_lines,
+                FindingKind::Violation | FindingKind::Crash if finding.is_stepped => &of_trace,
+                _ => continue,
+            };
+            finding.sentence = line(sentence.as_ref().unwrap_or(&finding.sentence));
+        }
+    }
+
     /// The sentence about the violation or the crash that the steps end in.
-    pub(super) fn sentence_of_trace(&self, checked: Checked<'_>) -> Option<String> {
+    fn sentence_of_trace(&self, checked: Checked<'_>) -> Option<String> {
         if let Some(round) = &self.round {
             let cause = proven_cause(checked).unwrap_or_default();
             return Some(format!("{}{cause}", round.violation().sentence));

@@ -1,12 +1,13 @@
 //! The one place that decides a verdict: sorts what a run has shown into findings and weaknesses, and ranks them.
 
-use super::{Certainty, Conclusion, Finding, FindingKind, Outcome};
-use crate::{Crash, Failure, MACHINE_LIMIT_NOTE, Rule, SetAside, Strictness, agreement, crashes, table};
+use super::{Certainty, Conclusion, Finding, FindingKind, Outcome, StallExcuse};
+use crate::{
+    Coverage, Crash, Failure, MACHINE_LIMIT_NOTE, Rule, SetAside, Strictness, agreement, crashes, table,
+};
 use checker::Analysis;
 use history::History;
-use history::exit::NodeExit;
-use history::text::{capitalized, line, visible};
-use steps::Trace;
+use history::text::{capitalized, visible};
+use steps::{FindingGroup, Signature};
 
 /// The rules whose failure may be why later rules and all other rules failed, root causes first.
 const CAUSES: [&[&str]; 10] = [
@@ -35,6 +36,8 @@ pub struct Facts<'a> {
     pub history: &'a History,
     /// The check of the history.
     pub analysis: &'a Analysis,
+    /// What the history has exercised.
+    pub coverage: &'a Coverage,
     /// All evidence rules with their results.
     pub rules: &'a [Rule],
     /// The level of `--evidence`.
@@ -43,16 +46,22 @@ pub struct Facts<'a> {
     pub crashes: &'a [Crash],
     /// See [`set_aside::all`](crate::set_aside::all).
     pub set_aside: Vec<SetAside>,
-    /// The disagreement to describe, without secrets.
-    pub disagreement: Option<&'a steps::Disagreement>,
-    /// Whether the descriptor, the load or the harness explains why a correct system would stall under timed faults.
-    pub is_stall_excused: bool,
-    /// The run's steps. They change no verdict.
-    pub trace: Option<&'a Trace>,
-    /// The sentence about the violation or the crash that the steps end in.
-    pub sentence_of_trace: Option<String>,
-    /// A sentence for each confirmed group of stalls besides the stall of `trace`. No rule reports these.
-    pub other_stalls: Vec<String>,
+    /// The finding that the run's steps end in. It changes no verdict.
+    pub steps: Option<StepsEnding>,
+}
+
+/// A finding in which the steps of a run end. The history has the note of a stall.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepsEnding {
+    /// The violation with this index in the analysis.
+    Violation(usize),
+    /// Two lines disagree.
+    Disagreement,
+    /// A node exits.
+    Exit {
+        /// See [`crashes::is_bug`].
+        is_bug: bool,
+    },
 }
 
 impl Conclusion {
@@ -69,13 +78,11 @@ impl Conclusion {
         }
         // The search keeps a further stall only beside a finding that is at least as grave.
         if findings.iter().any(Finding::is_conclusive) {
-            findings.extend(facts.other_stalls.iter().map(|sentence| Finding {
-                kind: FindingKind::Stall,
-                certainty: Certainty::Observed,
-                code: table::PROGRESS.to_owned(),
-                sentence: sentence.clone(),
-                is_stepped: false,
-            }));
+            findings.extend(
+                crate::finding_groups(facts.history)
+                    .iter()
+                    .filter_map(further_stall),
+            );
         }
         // A stall with steps is worth more than an exit under timed faults, which may be deliberate.
         findings.sort_by_key(|it| (it.certainty, !it.is_conclusive(), it.kind));
@@ -116,21 +123,32 @@ impl Conclusion {
     }
 }
 
+/// The finding of a group of confirmed stalls whose steps are in further files. No rule reports these.
+fn further_stall(group: &FindingGroup) -> Option<Finding> {
+    let is_further_stall = matches!(group.signature, Signature::Stall { .. })
+        && group.trace_file != crate::TRACE_FILE
+        && !group.examples.first()?.is_unconfirmed;
+    let sentence = capitalized(&crate::stall_phrase(&group.nodes, group.symptom.as_ref())) + ".";
+    is_further_stall.then(|| {
+        Finding::new(
+            FindingKind::Stall,
+            Certainty::Observed,
+            table::PROGRESS,
+            &sentence,
+        )
+    })
+}
+
 impl Facts<'_> {
     fn violations(&self) -> Vec<Finding> {
-        let stepped = self
-            .trace
-            .and_then(|it| crate::round::violation_of(it, self.history, self.analysis));
-        let finding = |(index, violation): (usize, &checker::Violation)| {
-            let is_stepped = stepped == Some(index);
-            let of_trace = self.sentence_of_trace.as_ref().filter(|_| is_stepped);
-            Finding {
-                kind: FindingKind::Violation,
-                certainty: Certainty::Proven,
-                code: violation.code.to_owned(),
-                sentence: line(of_trace.unwrap_or(&violation.sentence)),
-                is_stepped,
-            }
+        let finding = |(index, violation): (usize, &checker::Violation)| Finding {
+            is_stepped: self.steps == Some(StepsEnding::Violation(index)),
+            ..Finding::new(
+                FindingKind::Violation,
+                Certainty::Proven,
+                violation.code,
+                &violation.sentence,
+            )
         };
         self.analysis.violations.iter().enumerate().map(finding).collect()
     }
@@ -138,36 +156,24 @@ impl Facts<'_> {
     /// `None` if the failed rule shows a weakness of the test.
     fn finding(&self, rule: &Rule) -> Option<Finding> {
         let (name, is_proven) = (rule.rule.as_str(), is_violated(rule, self.crashes));
-        let finding = |kind, certainty, code: &str| Finding {
-            kind,
-            certainty,
-            code: code.to_owned(),
-            sentence: line(&rule.sentence()),
-            is_stepped: false,
-        };
+        let finding = |kind, certainty, code: &str| Finding::new(kind, certainty, code, &rule.sentence());
         Some(match (name, rule.failure) {
             (table::NODES_AGREED, _) => Finding {
-                sentence: line(&format!("{}.", agreement::describe(self.disagreement?))),
-                is_stepped: self.trace.is_some_and(|it| it.disagreement.is_some()),
+                is_stepped: self.steps == Some(StepsEnding::Disagreement),
                 ..finding(FindingKind::Disagreement, Certainty::Proven, agreement::CODE)
             },
             (table::AVAILABILITY, _) => finding(FindingKind::UnmetRequirement, Certainty::Proven, name),
             (table::NO_UNEXPECTED_EXIT, _) => {
-                let mut crash = if is_proven {
-                    finding(FindingKind::Crash, Certainty::Proven, crashes::CODE)
+                let (certainty, code) = if is_proven {
+                    (Certainty::Proven, crashes::CODE)
                 } else {
-                    finding(FindingKind::Crash, Certainty::Observed, name)
+                    (Certainty::Observed, name)
                 };
-                // Crashes that only a bug explains come first, whenever they happened.
-                let exit = self
-                    .trace
-                    .filter(|it| !it.is_violation)
-                    .and_then(|it| it.exit.as_ref());
-                if exit.is_some_and(|it| crashes::is_bug(&NodeExit::parse(&it.status).ending) == is_proven) {
-                    crash.is_stepped = true;
-                    crash.sentence = self.sentence_of_trace.clone().unwrap_or(crash.sentence);
+                Finding {
+                    // Crashes that only a bug explains come first, whenever they happened.
+                    is_stepped: self.steps == Some(StepsEnding::Exit { is_bug: is_proven }),
+                    ..finding(FindingKind::Crash, certainty, code)
                 }
-                crash
             }
             (_, Some(Failure::Crash)) => finding(FindingKind::Crash, Certainty::Observed, name),
             (table::PROGRESS, Some(Failure::Stall)) if crate::stepped_stall(self.history).is_some() => {
@@ -176,10 +182,13 @@ impl Facts<'_> {
                     ..finding(FindingKind::Stall, Certainty::Observed, name)
                 }
             }
-            (_, Some(Failure::Stall)) if self.is_stall_excused => {
-                finding(FindingKind::Stall, Certainty::Suspected, name)
-            }
-            (_, Some(Failure::Stall)) => finding(FindingKind::Stall, Certainty::Observed, name),
+            (_, Some(Failure::Stall)) => match StallExcuse::of(name, self.history, self.coverage) {
+                None => finding(FindingKind::Stall, Certainty::Observed, name),
+                excuse => Finding {
+                    excuse,
+                    ..finding(FindingKind::Stall, Certainty::Suspected, name)
+                },
+            },
             (_, Some(Failure::Suspected)) if STALL_RULES.contains(&name) => {
                 finding(FindingKind::Stall, Certainty::Suspected, name)
             }
@@ -240,23 +249,35 @@ impl Rule {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tests::Run;
     use Certainty::{Observed, Proven, Suspected};
     use FindingKind::{Stall, UnmetRequirement};
+    use serde_json::json;
 
+    /// The history has a further group of stalls, which alone decides nothing.
     fn decide(rules: &[Rule], strictness: Strictness, is_stall_excused: bool) -> Conclusion {
-        let history = History::default();
+        let group = |signature, trace_file| {
+            let example = json!({"round": 1, "file": "steps.json", "is_unconfirmed": false});
+            json!({"signature": signature, "count": 1, "examples": [example], "trace_file": trace_file, "nodes": ["n1"]})
+        };
+        let crash = json!({"kind": "crash", "text": "", "last_step": "wait"});
+        let stall = json!({"kind": "stall", "symptoms": []});
+        let other = json!({"file": "steps.json", "nodes": ["n1"]});
+        let history = Run::new(1)
+            .every(5_000)
+            .note(0, "finding-group", &group(crash, "trace.json"))
+            .note(0, "other-finding", &other)
+            .note(0, "finding-group", &group(stall, "other-trace-1.json"))
+            .history(|_, _, _| if is_stall_excused { "fail" } else { "ok" });
         Conclusion::decide(Facts {
             history: &history,
-            analysis: &checker::check(&history, checker::Model::Decree).unwrap(),
+            analysis: &checker::check(&history, checker::Model::CasRegister).unwrap(),
+            coverage: &Coverage::new(&history),
             rules,
             strictness,
             crashes: &[],
             set_aside: Vec::new(),
-            disagreement: None,
-            is_stall_excused,
-            trace: None,
-            sentence_of_trace: None,
-            other_stalls: vec!["Alone, this stall decides nothing.".to_owned()],
+            steps: None,
         })
     }
 

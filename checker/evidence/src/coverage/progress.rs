@@ -21,7 +21,7 @@ mod silence;
 mod spans;
 
 pub use allowance::Allowance;
-pub use live::LiveProgress;
+pub use live::{LiveProgress, needs_failover};
 
 use super::attempts::{Attempt, Kind};
 use super::intervals::{contains, fully_active_ns, lasted_ns, merged};

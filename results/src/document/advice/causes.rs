@@ -5,19 +5,13 @@ use super::suggestion::{Response, is_not_leader};
 use super::{AdviceRow, Run};
 use crate::document::errors::error_pattern;
 use crate::text::{count, counted, visible};
+use evidence::misses::{self, most_frequent};
 use evidence::notes::ConsoleNote;
 pub use history::Cause;
 use history::{History, Operation, Outcome};
-use rustc_hash::FxHashMap;
 
 /// The suffix of the error "too many open files".
 const EMFILE: &str = "(os error 24)";
-/// After a fault, operations count as disturbed for this long, or for the failover time.
-const AFTERMATH_NS: u64 = 1_000_000_000;
-/// Fewer undisturbed operations say nothing about the system without faults.
-const UNDISTURBED_MIN: usize = 10;
-/// A cause that hits this share of the undisturbed operations does not come from the faults.
-const UNDISTURBED_SHARE: f64 = 0.25;
 
 /// Why the operation with this number did not succeed.
 pub fn cause_of(history: &History, number: u32) -> Cause {
@@ -153,39 +147,13 @@ impl<'a> Run<'a> {
         let hit = self
             .misses()
             .filter(|miss| miss.cause == cause && self.is_in_main_phase(miss.operation));
-        hit.count() as f64 >= UNDISTURBED_SHARE * self.coverage.main.total() as f64
+        hit.count() as f64 >= misses::CHRONIC_SHARE * self.coverage.main.total() as f64
             && !self.is_due_to_faults(cause)
     }
 
     /// Whether the run had faults, and the cause is rare among the operations that no fault disturbed.
     pub(super) fn is_due_to_faults(&self, cause: Cause) -> bool {
-        let aftermath_ns = self.failover_ns().max(AFTERMATH_NS);
-        let faults = self.coverage.faults.iter();
-        let mut active: Vec<(u64, u64)> = faults.filter_map(|span| span.active_ns(u64::MAX)).collect();
-        active.sort_unstable();
-        // Each interval ends when all faults that have begun so far are over.
-        let mut latest_ns = 0;
-        for (_, end_ns) in &mut active {
-            latest_ns = end_ns.saturating_add(aftermath_ns).max(latest_ns);
-            *end_ns = latest_ns;
-        }
-        // The first election disturbs operations, too.
-        let Some(first) = self.successes().next().filter(|_| !active.is_empty()) else {
-            return false;
-        };
-        let is_undisturbed = |operation: &Operation| {
-            let begun = active.partition_point(|(start_ns, _)| *start_ns <= operation.known_end_ns());
-            let is_after_faults = active[..begun]
-                .last()
-                .is_none_or(|(_, end_ns)| *end_ns < operation.start_ns);
-            is_after_faults && operation.start_ns >= first.start_ns && self.is_in_main_phase(operation)
-        };
-        let operations = self.history.operations.iter();
-        let all = operations.filter(|it| is_undisturbed(it)).count();
-        let hit = self
-            .misses()
-            .filter(|miss| miss.cause == cause && is_undisturbed(miss.operation));
-        all < UNDISTURBED_MIN || (hit.count() as f64) < UNDISTURBED_SHARE * all as f64
+        misses::is_due_to_faults(self.history, self.coverage, cause)
     }
 }
 
@@ -230,17 +198,6 @@ impl Dominant<'_> {
             ),
         }
     }
-}
-
-/// The smallest of the most frequent items.
-fn most_frequent<T: Ord + std::hash::Hash>(items: impl Iterator<Item = T>) -> Option<T> {
-    let mut counts: FxHashMap<T, usize> = FxHashMap::default();
-    items.for_each(|item| *counts.entry(item).or_default() += 1);
-    let most = counts
-        .into_iter()
-        .map(|(item, count)| (std::cmp::Reverse(count), item))
-        .min();
-    most.map(|(_, item)| item)
 }
 
 /// Advice for a harness that ran out of file descriptors, in a client or in a fault.

@@ -1,13 +1,12 @@
 //! Advice about the load: the clients, rate and timeout that fit the measured latency and throughput.
 
-use super::causes::{Cause, Dominant};
+use super::causes::Dominant;
 use super::options::{Flag, round_down, round_up};
 use super::{AdviceRow, Run};
 use crate::text::{counted, seconds, took};
+use evidence::misses::TIMEOUT_MARGIN;
 use history::Operation;
 
-/// Latencies should stay below the timeout divided by this.
-const TIMEOUT_MARGIN: f64 = 4.0;
 /// The share of the measured throughput to ask for.
 const UTILISATION: f64 = 0.8;
 /// Enough clients for operations to overlap.
@@ -17,19 +16,6 @@ const OPERATIONS_MIN: f64 = 100.0;
 
 fn latency_s(operation: &Operation) -> f64 {
     seconds(operation.known_end_ns().saturating_sub(operation.start_ns))
-}
-
-/// Whether timeouts come from the load or from a slow system, and not from faults or a standstill.
-pub fn is_overloaded(run: &Run<'_>) -> bool {
-    let timeout_s = run.options.value(Flag::CLIENT_TIMEOUT).unwrap_or(f64::INFINITY);
-    let in_main_phase = run.successes().filter(|it| run.is_in_main_phase(it));
-    let (slow, fast): (Vec<f64>, Vec<f64>) = in_main_phase
-        .map(latency_s)
-        .partition(|it| *it > timeout_s / TIMEOUT_MARGIN);
-    // Under faults, some operations wait for the end of a fault.
-    let is_slow = slow.len() >= fast.len();
-    let stands_still = !run.coverage.progress.stalls.is_empty();
-    is_slow || !stands_still && !run.is_due_to_faults(Cause::TimedOut)
 }
 
 /// The highest number of successes within a second.

@@ -4,7 +4,7 @@ use super::causes::{Cause, Dominant, Miss};
 use super::options::Flag;
 use super::suggestion::leaves_outcome_open;
 use super::{AdviceRow, Run, faults, load, responses, stalls};
-use evidence::table;
+use evidence::{misses, table};
 use history::functions::{self, Effect};
 use history::{Operation, Outcome};
 
@@ -133,7 +133,9 @@ pub fn in_descriptor_or_load(run: &Run<'_>, dominant: &Dominant<'_>) -> Option<A
     let has_worked = dominant.has_worked(run);
     let wrong_request = || AdviceRow::new("wrong-request", dominant.finding(run), run.options.inspection());
     match dominant.cause {
-        Cause::TimedOut if !has_worked || load::is_overloaded(run) => load::for_overload(run, dominant),
+        Cause::TimedOut if !has_worked || misses::is_overloaded(run.history, run.coverage) => {
+            load::for_overload(run, dominant)
+        }
         Cause::Unreadable => Some(wrong_request()),
         Cause::Unmatched => {
             let rules = responses::missing_rules(run).filter(|advice| advice.cause == "unmatched-successes");

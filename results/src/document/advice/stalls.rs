@@ -3,17 +3,16 @@
 use super::causes::{Cause, Dominant};
 use super::operations::{for_errors, in_descriptor_or_load};
 use super::options::{Flag, round_up};
-use super::suggestion::is_transport_error;
 use super::{AdviceRow, EditRow, Run};
+use crate::document::Certainty;
 use crate::text::{names, seconds, took, visible};
-use evidence::table;
+use evidence::{conclusion, table};
 use history::timeline::phase_start_ns;
 use history::{Operation, Phase};
 use std::collections::BTreeSet;
 
 /// The next failover may take this many times as long as the slowest one so far.
 const FAILOVER_MARGIN: f64 = 1.5;
-const ELECTION_NS_MAX: u64 = 10_000_000_000;
 
 /// Advice for a failure of the rule `progress` or `worked-under-faults`.
 pub fn in_main_phase(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
@@ -42,13 +41,8 @@ pub fn in_main_phase(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
         return Some(advice);
     }
     let has_faults = run.coverage.faults.iter().any(|span| span.installed_ns.is_some());
-    // A system that declares no failover time may only have been electing a leader.
-    let may_be_election = run.failover_ns() == 0
-        && stall.is_some_and(|stall| stall.lasted_ns / stall.spans.max(1) as u64 <= ELECTION_NS_MAX)
-        && run.successes().any(|it| {
-            it.start_ns > to_ns && (function == "operation" || run.history.function_name(it) == function)
-        });
-    if stall.is_some_and(|stall| stall.is_final) && !may_be_election || !has_faults {
+    let mut findings = run.results.conclusion.findings.iter();
+    if !has_faults || findings.any(|it| it.code == rule && it.certainty == Certainty::Observed) {
         return Some(logs(dominant.finding(run)));
     }
     let mut ends: Vec<u64> = run
@@ -122,17 +116,11 @@ fn after_faults(run: &Run<'_>, dominant: &Dominant<'_>) -> String {
 
 /// Advice if, after the main phase, one node served and all others refused with a response.
 fn only_primary_serves(run: &Run<'_>) -> Option<AdviceRow> {
-    let recovery = &run.coverage.node_recovery;
-    let refusing = recovery.missing();
-    if recovery.served_by_primary || refusing.is_empty() || refusing.len() + 1 != recovery.nodes.len() {
+    if !conclusion::only_primary_serves(run.history, run.coverage) {
         return None;
     }
     let healed_ns = phase_start_ns(run.history, Phase::Recover)?;
     let dominant = run.dominant(|operation| operation.start_ns >= healed_ns)?;
-    if !matches!(dominant.cause, Cause::Reported | Cause::Unmatched) || is_transport_error(&dominant.error())
-    {
-        return None;
-    }
     let edit = run.options.edit(
         run.options.table(None),
         "served_by = \"primary\"".to_owned(),

@@ -102,7 +102,6 @@ fn with_run(
         results: &Results::new(Some(&info), &history, &analysis, &coverage),
         history: &history,
         coverage: &coverage,
-        set_aside: &[],
         options: Options {
             info: &info,
             history: &history,

@@ -15,7 +15,7 @@ const ASSUMED_NS: u64 = 3_500_000_000;
 pub struct Allowance {
     pub(super) source: Source,
     /// Whether a failover that takes longer is no stall, because the descriptor promises no time.
-    pub(super) may_be_late: bool,
+    pub(crate) may_be_late: bool,
     failover_ns: u64,
     timeout_ns: u64,
 }
