@@ -47,7 +47,7 @@ const LIMITS: [(Limit, &str); 13] = [
     ),
     (
         Limit::LongPath,
-        "has a path that is too long for its private /tmp",
+        "has a path that is too long for its private /tmp or its copy",
     ),
     (Limit::ForeignProgram, "starts a 32-bit program"),
     (

@@ -32,6 +32,7 @@ use crate::files::remove;
 use crate::threads::lock;
 use crate::tracer::caller::{Caller, Target};
 use crate::tracer::file_calls::Decision;
+use crate::tracer::paths::Copies;
 use appends::Appends;
 use history::text::visible;
 use inputs::Inputs;
@@ -125,6 +126,14 @@ impl View {
             state: Mutex::new(state),
             error: watch::Sender::new(None),
         })
+    }
+
+    /// Deletes what the view of a killed process has left in the directory of its cluster.
+    pub fn discard_remains(dir: &Path) {
+        for name in [storage::LAYERS_DIR, Copies::DIR] {
+            // Most directories have neither.
+            let _ = remove(&dir.join(name));
+        }
     }
 
     pub(crate) fn method(&self) -> &Method {

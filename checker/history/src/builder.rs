@@ -8,6 +8,7 @@ mod log;
 mod nemesis;
 mod other_fields;
 mod processes;
+pub mod skipped;
 mod subscriptions;
 mod time_order;
 mod times;

@@ -7,7 +7,6 @@
 pub mod jepsen;
 mod notes;
 pub mod rows;
-pub mod skipped;
 mod subscriptions;
 
 use crate::builder::{Builder, Change, EventRef};

@@ -9,14 +9,15 @@ use std::sync::LazyLock;
 
 static SECRET_NAME: LazyLock<Regex> = LazyLock::new(|| {
     compile(
-        r"(?ix) pass(word|wd|phrase|code|key) | (pass|pwd|[^a-z]pw)($|[^a-z]) | secret | token($|[^s]) | credential
+        r"(?ix) pass(word|wd|phrase|code|key) | (pass|pwd|(^|[^a-z])pw)($|[^a-z]) | _auth$ | secret | token($|[^s]) | credential
           | authorization | cookie | masterauth | (api|access|private|licen[cs]e|master|encryption|signing)[_-]?key",
     )
 });
 static NAME: LazyLock<Regex> = LazyLock::new(|| compile(r"(?i)identified by|[\w.-]+"));
-/// `name = `, `"name": ` and `name: `. In `name:8080`, the name is a host.
-static ASSIGNMENT: LazyLock<Regex> =
-    LazyLock::new(|| compile(r#"^(?:(?:\\?["'])?[ \t]*(?:=|:[ \t])|\\?["']:)[ \t]*"#));
+/// `name = `, `"name": `, `name: `, also before a block of YAML, and `<name>`. In `name:8080`, the name is a host.
+static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| {
+    compile(r#"^(?:(?:\\?["'])?[ \t]*(?:=|:[ \t])|\\?["']:|>)[ \t]*(?:[>|][+-]?\r?\n[ \t]*)?"#)
+});
 /// The gap after `--flag`, also between the strings of a list.
 static FLAG_GAP: LazyLock<Regex> = LazyLock::new(|| compile(r#"^(?:["']\s*,\s*|[ \t]+|\x00)"#));
 /// The gap in `PASSWORD 'x'`, or in a line of two words such as `requirepass x`.

@@ -6,9 +6,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 /// The extensions of files with keys or variables.
-const KEY_FILES: [&str; 7] = ["env", "envrc", "jks", "key", "keystore", "p12", "pfx"];
+const KEY_FILES: [&str; 9] = [
+    "env", "envrc", "jks", "key", "keystore", "netrc", "p12", "pfx", "pgpass",
+];
 /// The extensions of files with settings. In a program, `token = next()` is no secret.
-const CONFIGURATIONS: [&str; 11] = [
+const CONFIGURATIONS: [&str; 13] = [
     "",
     "cfg",
     "cnf",
@@ -16,8 +18,10 @@ const CONFIGURATIONS: [&str; 11] = [
     "ini",
     "json",
     "properties",
+    "sh",
     "toml",
     "txt",
+    "xml",
     "yaml",
     "yml",
 ];

@@ -28,11 +28,13 @@ pub const WORD_END: &str = "\0";
 const DISTINCTIVE_BYTES_MIN: usize = 6;
 
 /// Places that hold a secret in any text. The first capture group is the secret.
-static CREDENTIALS: LazyLock<[Regex; 4]> = LazyLock::new(|| {
+static CREDENTIALS: LazyLock<[Regex; 5]> = LazyLock::new(|| {
     [
         r#"[\w+.-]*://[^\s\x00"/?#:]*:([^\s\x00"/?#]+)@"#,
         // The SQL clients also accept `/`, `?` and `#` in a password.
-        r#"(?:postgres(?:ql)?|mysql|mariadb)://[^\s\x00"@:]*:([^\s\x00"@]+)@"#,
+        r#"(?:postgres(?:ql)?|mysql|mariadb)://[^\s\x00"@:]*:([^\s\x00"]+)@"#,
+        // The MySQL driver of Go.
+        r#"[\w.-]+:([^\s\x00"]+)@tcp\("#,
         r#"[\w+.-]*://[^\s\x00"]*?[?&]password=([^\s\x00"&]*[^\s\x00"&'])"#,
         r#"(?i)authorization[\\"' ]*[:=][\\"'\[ ]*(?:basic|bearer|token) +([^\s\x00"'\\\]]+)"#,
     ]
@@ -51,7 +53,7 @@ fn compile(expression: &str) -> Regex {
 /// The positions of the passwords in URLs and of the credentials in authorization headers, including placeholders.
 fn credentials(text: &str) -> impl Iterator<Item = Range<usize>> {
     // Most strings have neither, and a history has millions of strings.
-    let may_have = ["://", "uthorization", "UTHORIZATION"]
+    let may_have = ["://", "@tcp(", "uthorization", "UTHORIZATION"]
         .iter()
         .any(|it| text.contains(it));
     let expressions: &[Regex] = if may_have { &*CREDENTIALS } else { &[] };

@@ -27,6 +27,8 @@ fn a_value_with_the_name_of_a_secret_is_found_in_each_form() {
         "curl -H 'x-auth-token: ~' db",
         "test\0--set\0api_token=~ ~\0--\0--password\0~ ~\0-v",
         "url = \"postgres://app:~@db\"",
+        "pw=~ REDISCLI_AUTH=~ DSN=root:~@tcp(db:3306)/app",
+        "password: >-\n  ~\n",
         "password = \"{settings.x}\"\n[settings]\nx = \"~\"\ny = \"1\"",
     ] {
         let expected = text.replace("~ ~", "***").replace('~', "*");
@@ -60,6 +62,7 @@ fn other_texts_lose_only_distinctive_secrets_and_credentials() {
         ("postgres wrote 1 with token=5", "postgres wrote 1 with token=5"),
         ("s3cret/word, s3cret%2Fword", "***********, *************"),
         ("Authorization: Basic YTpi\r\n", "Authorization: Basic ****\r\n"),
+        ("postgres://u:a@b#c@db/x", "postgres://u:*****@db/x"),
         ("authorization: failed", "authorization: failed"),
     ] {
         assert_eq!(starred(text, literals.in_text(text)), expected);

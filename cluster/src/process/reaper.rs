@@ -65,7 +65,7 @@ pub fn start() -> Result<(), SandboxError> {
 ///
 /// # Errors
 /// As [`start`].
-pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
+pub fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
     if get().is_some() {
         return Ok(());
     }

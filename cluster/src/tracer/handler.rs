@@ -225,6 +225,11 @@ impl StopHandler<'_> {
         } else if let (Some(limit), Some(addresses)) = (limit, &self.addresses) {
             addresses.note_limit(limit);
         }
+        let error = if error == paths::DENIED {
+            Errno::EACCES
+        } else {
+            error
+        };
         call.thread
             .skip_call(call.original, -(error as i64))
             .map_or(Handled::Held, |()| Handled::Completely)

@@ -39,6 +39,9 @@ const SOCKET_PATH_BYTES: usize = 108;
 /// The error for a script whose interpreter the kernel would seek among the machine's files.
 pub const PRIVATE_INTERPRETER: Errno = Errno::ELIBACC;
 
+/// Stands for `EACCES` if the permissions of a file deny a call. `EACCES` itself means that the tracer has no access.
+pub const DENIED: Errno = Errno::EKEYREJECTED;
+
 pub struct Paths {
     map: PathMap,
     /// Leads to [`Copies::serve`].

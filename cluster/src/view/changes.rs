@@ -19,14 +19,14 @@ struct ChangedFile {
 }
 
 impl View {
-    /// The files that programs have written since the last reset, except those of runtimes.
+    /// The files that programs have written since the last reset, except private files and those of runtimes.
     pub(crate) fn written_paths(&self) -> Vec<PathBuf> {
-        let mut paths = Vec::from_iter(self.changed_files().map(|it| it.path));
+        let mut paths = Vec::from_iter(self.kept_files().map(|it| it.path));
         paths.sort();
         paths
     }
 
-    /// The largest of those files, except logs, with the number of its new bytes.
+    /// The largest file that programs have written, except logs, with the number of its new bytes.
     pub fn largest_output(&self) -> Option<(String, u64)> {
         self.changed_files()
             .filter(|it| !is_log_name(&it.path))
@@ -34,20 +34,17 @@ impl View {
             .max_by_key(|(_, bytes)| *bytes)
     }
 
-    /// Copies those files to their absolute paths below `to`. Old content may be large or private, so `NAME.appended` has
+    /// Copies the [written files](View::written_paths) to their absolute paths below `to`. Old content may be large or private, so `NAME.appended` has
     /// only the new end of a file.
     pub(crate) fn copy_changes(&self, to: &Path) -> io::Result<()> {
-        for changed in self.changed_files() {
+        for changed in self.kept_files() {
             let to = to.join(changed.path.strip_prefix("/").unwrap_or(&changed.path));
             // A running node may have removed the file meanwhile.
             let Ok(mut file) = File::open(&changed.content) else {
                 continue;
             };
             if changed.old_length == 0 {
-                // The new content of a private file may still have its secrets.
-                if !is_private(&changed.path) {
-                    copy_sparse(file, &to)?;
-                }
+                copy_sparse(file, &to)?;
             } else {
                 to.parent().map(fs::create_dir_all).transpose()?;
                 let mut end = File::create(to.with_added_extension("appended"))?;
@@ -57,6 +54,12 @@ impl View {
             }
         }
         Ok(())
+    }
+
+    /// A program may have rewritten, copied or renamed a file with secrets.
+    fn kept_files(&self) -> impl Iterator<Item = ChangedFile> {
+        self.changed_files()
+            .filter(|it| it.old_length > 0 || !is_private(&it.path) && !is_private(&it.content))
     }
 
     fn changed_files(&self) -> impl Iterator<Item = ChangedFile> {
@@ -87,13 +90,13 @@ impl View {
     }
 }
 
-/// Whether the user has a private file with content at this path.
-fn is_private(real: &Path) -> bool {
-    let is_regular = real.symlink_metadata().is_ok_and(|it| it.is_file());
+/// Whether there is a private file with content at this path.
+fn is_private(path: &Path) -> bool {
+    let is_regular = path.symlink_metadata().is_ok_and(|it| it.is_file());
     let mut start = Vec::new();
     // An unreadable file has no content that a program could have kept.
-    let _ = is_regular.then(|| File::open(real)?.take(1 << 20).read_to_end(&mut start));
-    !start.is_empty() && (secrets::is_private(real, real, &start) || secrets::has_password(real, &start))
+    let _ = is_regular.then(|| File::open(path)?.take(1 << 20).read_to_end(&mut start));
+    !start.is_empty() && (secrets::is_private(path, path, &start) || secrets::has_password(path, &start))
 }
 
 /// The length of a real file, if the new file begins with all its content.

@@ -18,6 +18,8 @@ use std::path::{Path, PathBuf};
 
 /// With less free space, a write of a program may have failed.
 const FREE_BYTES_MIN: u64 = 4 << 20;
+/// In the run's directory.
+pub const LAYERS_DIR: &str = ".layers";
 /// The room for layers in memory.
 pub const MEMORY_MIB_MAX: u64 = 512;
 
@@ -40,7 +42,7 @@ pub struct Features {
 impl Storage {
     /// On a kernel without overlays, the layers stay empty.
     pub fn create(run: &Path) -> io::Result<Storage> {
-        let dir = run.join(".layers");
+        let dir = run.join(LAYERS_DIR);
         fs::DirBuilder::new().mode(0o700).create(&dir)?;
         let mut storage = Storage {
             dir,

@@ -139,11 +139,18 @@ pub fn check_system(run: &RunDir, arguments: &mut [String]) -> Option<String> {
         [file] => format!("{file} has"),
         files => format!("{} have", listed(files, "and")),
     };
-    Some(format!(
-        " note     {} changed since the run; to use the run's copy: harness test {}\n",
-        visible(&subject, 300),
-        visible(&copy.display().to_string(), 200)
-    ))
+    let mut note = format!(" note     {} changed since the run", visible(&subject, 300));
+    // The run has only a checksum of a private file.
+    if changed
+        .iter()
+        .any(|it| it == systems::THE_DESCRIPTOR || copy.with_file_name(it).exists())
+    {
+        note += &format!(
+            "; to use the run's copy: harness test {}",
+            visible(&copy.display().to_string(), 200)
+        );
+    }
+    Some(note + "\n")
 }
 
 /// Builds the system. Refuses a descriptor that is a file of the run and names a program that runs without the sandbox.

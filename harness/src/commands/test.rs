@@ -21,7 +21,7 @@ use crate::run::{self, FailedRun, PortForwards, RunContext};
 use crate::ui::events::Events;
 use crate::ui::{Format, ProgressKind, browser, ci, confirmation, log};
 use anyhow::{Context, Result, bail};
-use cluster::Site;
+use cluster::{Site, View};
 use nemesis::availability::Unsupported;
 use results::text::visible;
 use results::{Redaction, Results, Store};
@@ -158,8 +158,10 @@ fn finish(options: &TestOptions, code: u8) -> u8 {
 
 /// Prepares the machines and runs the plan once. Returns the exit code.
 fn run_once(plan: Plan, options: &TestOptions, network: &Decision) -> u8 {
+    // After a signal, the reaper does this, or else the process outside the sandbox.
+    let clean_up = || Store::at(&options.for_run().store).discard_views_of_killed_runs(View::discard_remains);
     let fitted = open_files::reserve(&plan)
-        .and_then(|()| site::open(&plan))
+        .and_then(|()| site::open(&plan, clean_up))
         .and_then(|site| Ok((plan.fitted_to(&site)?, site)));
     let (plan, site) = match fitted {
         Ok(fitted) => fitted,
@@ -185,6 +187,9 @@ fn run_once(plan: Plan, options: &TestOptions, network: &Decision) -> u8 {
             )
         })
     });
+    if backend.needs_sandbox {
+        clean_up();
+    }
     code.unwrap_or_else(|error| failed(&error))
 }
 

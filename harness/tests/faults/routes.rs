@@ -46,7 +46,7 @@ fn nodes_and_the_commands_for_their_versions_have_no_route_to_the_outside() {
     let report = place.write("report", "");
     let [old, new] = ["old", "newer"].map(|name| reporter(&place, name, &report));
     let descriptor = format!(
-        "name = 'routes'\ndescription = 'routes'\nversion_args = ['version']\n\
+        "name = 'routes'\ndescription = 'routes'\nreal_files = true\nversion_args = ['version']\n\
          [node]\ncommand = ['{old}', 'node', '{report}']\nports = [7000]\n\
          [workload.register.read]\nsend = 'read {{key}}'\nanswers = [{{ match = '(\\d+)', outcome = 'ok' }}]\n\
          [workload.register.write]\nsend = 'write {{key}} {{value}}'\nanswers = [{{ match = 'ok', outcome = 'ok' }}]\n"
@@ -60,5 +60,6 @@ fn nodes_and_the_commands_for_their_versions_have_no_route_to_the_outside() {
 
     std::fs::write(&report, "").unwrap();
     let output = place.output(&["--maelstrom", &old, "--workload", "echo"]);
-    assert!(check(&report, "node") > 0, "{output:?}");
+    let kept = format!("{}/latest/files{report}", place.store().display());
+    assert!(check(&kept, "node") > 0, "{output:?}");
 }

@@ -39,6 +39,20 @@ const SEARCHED_MAX: usize = 2;
 const KEEPING_OPTIONS: [&str; 2] = ["keep_data", "leave_db_running"];
 
 impl Store {
+    /// Deletes the private views that killed runs have left, because these may have copies of private files. `discard` gets
+    /// the directory of each cluster.
+    pub fn discard_views_of_killed_runs(&self, discard: impl Fn(&Path)) {
+        let runs = self.runs().into_iter().map(|path| RunDir { path });
+        // A run without a history may be about to take its lock.
+        for run in runs.filter(|run| run.file("history.jsonl").exists() && !run.file("results.json").exists())
+        {
+            if let Some(_lock) = run.try_lock() {
+                discard(run.path());
+                directories(&run.file(CLUSTERS_DIR)).for_each(|cluster| discard(&cluster));
+            }
+        }
+    }
+
     /// Compresses the disks of killed runs, which could not compress them on exit.
     pub fn compress_disks_of_killed_runs(&self) {
         let deadline = Instant::now() + COMPRESSION_MAX;

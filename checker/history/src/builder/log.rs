@@ -1,7 +1,7 @@
 //! The rows that a reader keeps in case the file is the log of a decree. `events::rows::log` collects and translates them.
 
+use crate::builder::skipped::Skipped;
 use crate::error::ReadError;
-use crate::events::skipped::Skipped;
 use crate::fields::row::Row;
 
 /// The rows of a file that may be a log.

@@ -10,8 +10,8 @@ pub mod map;
 
 pub use keys::Independent;
 
-use super::skipped::Skipped;
 use super::subscriptions::revision;
+use crate::builder::skipped::Skipped;
 use crate::builder::{Builder, EventRef, Parsed};
 use crate::error::{Problem, ReadError};
 use crate::fields::Fields;

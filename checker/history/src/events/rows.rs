@@ -14,9 +14,9 @@ mod outcome;
 mod records;
 pub mod times;
 
-use super::skipped::Skipped;
 use super::{Decoder, notes};
 use crate::builder::Log;
+use crate::builder::skipped::Skipped;
 use crate::builder::{Builder, Parsed};
 use crate::error::{Problem, ReadError, printable};
 use crate::fields::columns::Columns;

@@ -88,7 +88,7 @@ fn purposes(number: u32, arguments: &[u64; 6]) -> [Use; 2] {
         sys::rename | sys::renameat | sys::renameat2 => return [Use::Move, Use::Entry],
         sys::mkdir | sys::mkdirat | sys::mknod | sys::mknodat | sys::symlink | sys::symlinkat => Use::Create,
         sys::rmdir | sys::unlink | sys::unlinkat => Use::Entry,
-        sys::stat | sys::lstat | sys::newfstatat | sys::statx => Use::Identify,
+        sys::stat | sys::lstat | sys::newfstatat | sys::statx | sys::inotify_add_watch => Use::Identify,
         _ if syscalls::has_class(number, FILES) => Use::Change,
         _ => Use::Read,
     };
@@ -130,7 +130,7 @@ pub fn of_call(thread: Tracee, number: u32, arguments: &[u64; 6]) -> [Option<Pat
     let purposes = flags.map_or_else(|| purposes(number, arguments), |it| [purpose_of_open(it); 2]);
     for (position, path) in paths.iter_mut().flatten().enumerate() {
         path.purpose = purposes[position];
-        path.opens = flags.is_some();
+        path.opens = flags.is_some() || number == sys::inotify_add_watch;
         path.may_create =
             position == 1 || path.purpose == Use::Create || flags.is_some_and(|it| it & libc::O_CREAT != 0);
     }

@@ -110,10 +110,13 @@ pub fn ask(mut harness: &UnixStream, path: &[u8], purpose: Use) -> Result<(), Er
 }
 
 impl Copies {
+    /// The name of the root in the run's directory.
+    pub const DIR: &str = ".copies";
+
     /// The copies are in the run's directory, so that they take no memory, and files can be renamed into `{data}`. A shared
     /// folder of a virtual machine may be unable to hold stubs. The copies are then in `$TMPDIR`.
     pub fn create(run: &Path) -> io::Result<Copies> {
-        let mut root = run.join(".copies");
+        let mut root = run.join(Copies::DIR);
         if create_root(&root).is_err() {
             let _ = remove(&root);
             let reaper = reaper::require().map_err(io::Error::other)?;

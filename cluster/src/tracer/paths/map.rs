@@ -4,6 +4,7 @@ use super::super::buffer::Buffer;
 use super::super::caller::is_virtual;
 use super::super::descriptors::in_proc;
 use super::super::links::{self, below};
+use super::DENIED;
 use super::arguments::PathArgument;
 use super::copies::{self, Copies, Use};
 use super::sockets::{NodeSockets, SocketOwners};
@@ -65,7 +66,7 @@ pub struct Lookup<'a> {
 
 impl Lookup<'_> {
     fn ask(&self, path: &[u8], purpose: Use) -> Result<(), Errno> {
-        copies::ask(self.harness.ok_or(Errno::EROFS)?, path, purpose)
+        copies::ask(self.harness.ok_or(Errno::EROFS)?, path, purpose).map_err(mark_denial)
     }
 }
 
@@ -158,7 +159,7 @@ impl PathMap {
             .is_some_and(|it| bytes(it.root()) == &*absolute)
         {
             // A program that walks through the run's directory would arrive at `/`.
-            return Err(Errno::EACCES);
+            return Err(DENIED);
         }
         // A relative path can lead from a private directory to a named entry, or up. A stub must never be opened.
         let private_start = self
@@ -322,8 +323,19 @@ fn prepare_copy(lookup: Lookup<'_>, root: &[u8], path: &Buffer) -> Result<bool, 
     match lstat(path.as_c_str()).map(|it| it.st_mode & libc::S_IFMT) {
         Ok(_) if argument.purpose == Use::Create => Err(Errno::EEXIST),
         Ok(libc::S_IFCHR | libc::S_IFSOCK) if argument.opens => Ok(false),
-        Err(error) if error != Errno::ENOENT || !argument.may_create => Err(error),
-        _ => lookup.ask(path, argument.purpose).map(|()| true),
+        Err(error) if error != Errno::ENOENT || !argument.may_create => Err(mark_denial(error)),
+        _ => match lookup.ask(path, argument.purpose) {
+            // The kernel allows only an open that changes nothing, such as one with just `O_CREAT`.
+            Err(DENIED) if argument.opens => Ok(false),
+            asked => asked.map(|()| true),
+        },
+    }
+}
+
+fn mark_denial(error: Errno) -> Errno {
+    match error {
+        Errno::EACCES | Errno::EPERM => DENIED,
+        other => other,
     }
 }
 

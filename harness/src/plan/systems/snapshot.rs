@@ -20,6 +20,8 @@ use std::path::{Component, Path};
 
 /// The list of the files that were not copied because of their secrets, beside the copy of the descriptor.
 const PRIVATE_FILES: &str = "private-files.json";
+/// How [`changed_since`] names the descriptor.
+pub const THE_DESCRIPTOR: &str = "the descriptor";
 /// Maximum size of a copied file. Larger files are usually compiled programs.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const FILES_MAX: usize = 32;
@@ -133,7 +135,7 @@ pub fn changed_since(run: &Path, system: &System) -> Vec<String> {
     };
     let mut changed = Vec::new();
     if descriptor != system.text {
-        changed.push("the descriptor".to_owned());
+        changed.push(THE_DESCRIPTOR.to_owned());
     }
     for name in system.named_files() {
         // Large files cannot be compared.

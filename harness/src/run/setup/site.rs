@@ -2,13 +2,17 @@
 
 use crate::plan::{Plan, systems};
 use crate::process::{self, error_text, exit, terminal};
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use cluster::network::Addressing;
 use cluster::{Backend, Side, Site, sandbox};
 use descriptor::{NodeRecipe, System};
 
-/// Opens the site of a plan. Must be called before the process starts a thread.
-pub fn open(plan: &Plan) -> Result<Site> {
+/// Opens the site of a plan. Must be called before the process starts a thread. If the nodes run on this machine without the
+/// sandbox, the reaper calls `at_end` after this process has ended.
+pub fn open(plan: &Plan, at_end: impl FnOnce()) -> Result<Site> {
+    if matches!(plan.placement.backend(), Backend::Proxy | Backend::Messages) {
+        cluster::reaper::start_with(at_end).context("cannot start the reaper")?;
+    }
     let (ports, program) = (&plan.ports(), process::program()?);
     Ok(plan
         .placement

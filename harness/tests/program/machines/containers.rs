@@ -155,12 +155,12 @@ fn no_call_changes_a_real_file_without_an_overlay() {
         "setxattr", "fchmod", "futimens", "lchown", "reopen", "proc", "dev", "chain", "hidden",
     ] {
         place.write("probe", &format!("{call} mine"));
-        let text = expect(&place, "docker", 255, &test);
-        let reason = if call == "hidden" {
-            "PR_SET_DUMPABLE"
-        } else {
-            "mine, which is outside {data}"
+        let (code, reason) = match call {
+            "hidden" => (255, "PR_SET_DUMPABLE"),
+            "fchmod" | "futimens" => (255, "mine, and was stopped"),
+            _ => (0, "VALID"),
         };
+        let text = expect(&place, "docker", code, &test);
         assert!(text.contains(reason), "{call}: {text}");
         assert_eq!(shell(&place, status), before, "{call}");
     }

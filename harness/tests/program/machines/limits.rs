@@ -17,8 +17,8 @@ fn lost_output_is_reported_and_fails_a_command_without_a_verdict() {
     let place = Place::new();
     let history = place.write(
         "history.jsonl",
-        "{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":1}\n\
-         {\"process\":0,\"type\":\"ok\",\"f\":\"write\",\"value\":1}\n",
+        "{\"process\":0,\"type\":\"invoke\",\"f\":\"read\",\"value\":null}\n\
+         {\"process\":0,\"type\":\"ok\",\"f\":\"read\",\"value\":null}\n",
     );
     for (arguments, code) in [
         (&["schema", "descriptor"][..], 255),

@@ -2,10 +2,13 @@
 
 use super::containers::{expect, prepared};
 use super::same_network::{STEPPED, TIMED};
-use crate::place::Place;
+use crate::place::{Place, wait_for_operations};
 use crate::stepped::resets::{assert_no_obstacle, hook, shell, system};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use std::process::Stdio;
 use tempfile::TempDir;
-use test_support::{FUSE, GO, require};
+use test_support::{FUSE, GO, NAMESPACES, require};
 
 /// Directories with the same name and the file `state`, in `/tmp`, `/dev/shm` and `/var/tmp`. The file `name` has that name.
 struct UsersFiles([TempDir; 3]);
@@ -194,11 +197,54 @@ fn the_programs_of_a_cluster_share_their_locks() {
 #[ignore = "needs root, namespaces, Python"]
 fn a_copy_gives_a_program_no_further_rights() {
     let place = prepared();
-    let script = "for file in /etc/passwd /etc/new; do if echo >>$file; then exit 1; fi; done 2>/dev/null";
+    let script = "for file in /etc/passwd /etc/new; do if echo >>$file || rm $file || mkdir $file; then exit 1; fi; done 2>/dev/null";
     let test = system(&place, script, "");
     for machine in ["open", "docker"] {
-        expect(&place, machine, 0, &format!("./harness {test} {STEPPED}"));
+        let text = expect(&place, machine, 0, &format!("./harness {test} {STEPPED}"));
+        assert!(!text.contains("only with namespaces"), "{text}");
     }
+}
+
+#[test]
+fn a_run_that_a_signal_ends_leaves_no_copy_of_a_private_file() {
+    terminate_a_run_that_has_copied_a_private_file("proxy");
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_run_that_a_signal_ends_leaves_no_layer_with_a_private_file() {
+    require(&[NAMESPACES]);
+    terminate_a_run_that_has_copied_a_private_file("switch");
+}
+
+fn terminate_a_run_that_has_copied_a_private_file(network: &str) {
+    let place = Place::new();
+    place.write(".env", "PASSWORD=made-up\n");
+    let descriptor = place.write("system.toml", &paxos_with_script("echo >>.env"));
+    let mut command = place.command(&[
+        "test",
+        &descriptor,
+        "--steps",
+        "off",
+        "--nemesis",
+        "none",
+        "--rate",
+        "50",
+        "--network",
+        network,
+    ]);
+    let child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    wait_for_operations(&place);
+    let copies = || shell(&place, "find store -name .env");
+    assert_ne!(copies(), "");
+    kill(Pid::from_raw(child.id() as i32), Signal::SIGTERM).unwrap();
+    // The output ends with the last process of the run.
+    child.wait_with_output().unwrap();
+    assert_eq!(copies(), "");
 }
 
 #[test]
@@ -238,17 +284,14 @@ fn timed_faults_leave_a_log_beside_the_descriptor_as_it_was() {
     let place = Place::new();
     let log = place.write("node.log", "old\n");
     place.write(".env", "PASSWORD=made-up\n");
-    let script = "echo {node} >>node.log; [ {node} != n1 ] || sed -i s/PASSWORD/TOKEN/ .env; true";
+    let script = "echo {node} >>node.log; [ {node} != n1 ] || sed -i.bak s/PASSWORD/TOKEN/ .env; true";
     let descriptor = place.write("system.toml", &paxos_with_script(script));
     let text = place.expect_words(0, &format!("test {descriptor} --node-count 3 {TIMED}"));
-    assert!(
-        text.contains("and 1 other file. Your files are unchanged"),
-        "{text}"
-    );
+    assert!(text.contains("node.log. Your files are unchanged"), "{text}");
     assert_eq!(std::fs::read_to_string(&log).unwrap(), "old\n");
     assert_eq!(place.read(&format!("files{log}.appended")).lines().count(), 3);
     assert_eq!(
-        shell(&place, "cat .env; find store -name .env"),
+        shell(&place, "cat .env; find store -name '.env*'"),
         "PASSWORD=made-up\n"
     );
 }

@@ -13,10 +13,10 @@ mod reports;
 
 use super::advice;
 use super::layout::EXPORT_COLUMN;
+use crate::builder::skipped::Skipped;
 use crate::builder::{Builder, Log, Parsed};
 use crate::error::{PATTERN_ADVICE, Problem, ReadError, printable};
 use crate::events::Decoder;
-use crate::events::skipped::Skipped;
 use crate::fields::Fields;
 use crate::fields::columns::Columns;
 use crate::fields::decree::{self, Kind};
