@@ -8,9 +8,8 @@ pub mod drain;
 mod keys;
 pub mod map;
 
-pub use keys::Independent;
-
 use super::subscriptions::revision;
+use crate::Independent;
 use crate::builder::skipped::Skipped;
 use crate::builder::{Builder, EventRef, Parsed};
 use crate::error::{Problem, ReadError};
