@@ -192,8 +192,8 @@ impl NodeFiles {
             .flat_map(|it| &it.read);
         let sources = read
             .filter(|path| is_source(path))
-            .cloned()
-            .filter(|path| path.parent().is_some_and(|it| compiled.contains(it)));
+            .filter(|path| path.parent().is_some_and(|it| compiled.contains(it)))
+            .cloned();
         bytecode::directories_to_compile(sources.chain(listed).collect(), own)
     }
 

@@ -47,9 +47,12 @@ pub fn find(reports: &[Report], mapping: &Mapping) -> Doubts {
         let is_unknown = report.kind == Some(Kind::Unknown) && report.decided.is_none() && !report.is_denied;
         let is_failed_proposal = report.kind == Some(Kind::Protocol) && decree::mentions_proposal(name);
         if is_open && let Some(first) = rivals.first() {
-            let with_field = |reading: Reading, ours| match rivals.iter().any(|it| reports::may_decide(it)) {
-                true => reading,
-                false => reading.and(&first.column.path, ours),
+            let with_field = |reading: Reading, ours| {
+                if rivals.iter().any(|it| reports::may_decide(it)) {
+                    reading
+                } else {
+                    reading.and(&first.column.path, ours)
+                }
             };
             if is_unknown && likely_type(name) != Some(crate::EventType::Invoke) {
                 (doubts.stricter).insert(with_field(as_kind(DECISIONS, "decide"), "read.output"));
