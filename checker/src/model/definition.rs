@@ -110,7 +110,7 @@ pub(crate) enum Inference {
 pub enum Capability {
     /// The model is defined by the anomalies that it forbids, rather than by a legal order.
     Anomalies,
-    /// Only the final reads have to be correct; see [`crate::eventual`].
+    /// Only the final reads have to be correct.
     Eventual,
     /// Only polls at the end show lost messages; see [`crate::read_out`].
     FinalPolls,

@@ -25,7 +25,7 @@ pub struct InputOptions {
     pub map: Vec<(String, String)>,
 
     /// Read the file as plain text. Each match of this regular expression is a row, and its named groups are the
-    /// fields: 'learned (?<decided>\S+)', 'proposes (?<proposed>\S+)'. Other lines are counted; repeatable
+    /// fields: `learned (?<decided>\S+)`, `proposes (?<proposed>\S+)`. Other lines are counted; repeatable
     #[arg(long, value_name = "REGEX", value_parser = parse_pattern, allow_hyphen_values = true)]
     #[arg(conflicts_with = "input_format")]
     pub pattern: Vec<Regex>,

@@ -240,8 +240,10 @@ fn the_files_of_the_round_with_a_crash_stay_in_the_run() {
 #[test]
 fn check_and_report_do_not_replace_files_beside_a_history() {
     let place = Place::new();
-    let events =
-        ["invoke", "ok"].map(|kind| format!(r#"{{"process":0,"type":"{kind}","f":"read","value":null}}"#));
+    let event = |f, kind| format!(r#"{{"process":0,"type":"{kind}","f":"{f}","value":1}}"#);
+    let events = ["write", "read"]
+        .map(|f| [event(f, "invoke"), event(f, "ok")])
+        .concat();
     let history = place.write("history.jsonl", &events.join("\n"));
     let files = ["results.json", "report.html", "history.jsonl.html"].map(|name| place.write(name, "mine"));
     place.expect(0, &format!("check {}", history.trim_end_matches("history.jsonl")));
