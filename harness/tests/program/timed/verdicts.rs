@@ -379,8 +379,10 @@ fn nemesis_all_is_limited_to_supported_faults() {
     require(&[NAMESPACES, test_support::STRACE]);
     let place = Place::new();
     let without_clocks = |nemesis: &str| {
-        let options = "--time-limit 3 --progress none --evidence=off --steps off";
-        place.run_without_ptrace(&format!("test {options} --rate {LIGHT} --nemesis {nemesis}"))
+        // The run is about the choice of its faults. Under strace, it could not bear much load.
+        let options =
+            "--node-count 3 --op-limit 10 --client-timeout 20s --seed 1 --progress none --evidence=off";
+        place.run_without_ptrace(&format!("test {options} --steps off --nemesis {nemesis}"))
     };
     let output = without_clocks("all");
     let text = format!("{}{}", out(&output), err(&output));
