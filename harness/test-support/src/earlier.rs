@@ -3,9 +3,9 @@
 //! An archive has the directory `store`, without its pages and most logs, and in `ex` the programs that its step files
 //! need. Only the paths of the recording machine were changed. Never update an archive: every later version has to read it.
 
-use std::fs;
+use flate2::read::GzDecoder;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 /// The directory of the archives.
 pub const EARLIER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/program/files/earlier");
@@ -25,23 +25,27 @@ const RUNS: [(&str, &str, &str); 8] = [
 
 /// Unpacks the archive of a release into a directory.
 pub fn unpack_release(release: &str, directory: &Path) {
-    unpack(release, directory, &[]);
+    unpack(release, directory, "");
 }
 
 /// Unpacks one named run into `directory/store`, and returns the run's directory.
 pub fn unpack_run(name: &str, directory: &Path) -> PathBuf {
     let (_, release, path) = RUNS.iter().find(|run| run.0 == name).expect("the run has a name");
     let member = format!("store/{path}");
-    unpack(release, directory, &[&member]);
+    unpack(release, directory, &member);
     directory.join(member)
 }
 
-fn unpack(release: &str, directory: &Path, members: &[&str]) {
+/// Unpacks the entries below `member`.
+fn unpack(release: &str, directory: &Path, member: &str) {
     fs::create_dir_all(directory).expect("the directory is writable");
-    let status = Command::new("tar")
-        .args(["-xzmf", &format!("{EARLIER}/{release}.tar.gz")])
-        .args(members)
-        .current_dir(directory)
-        .status();
-    assert!(status.expect("tar runs").success(), "cannot unpack {release}");
+    let file = File::open(format!("{EARLIER}/{release}.tar.gz")).expect("the release has an archive");
+    let mut archive = tar::Archive::new(GzDecoder::new(file));
+    archive.set_preserve_mtime(false);
+    for entry in archive.entries().expect("the archive is readable") {
+        let mut entry = entry.expect("the archive is whole");
+        if entry.path().is_ok_and(|path| path.starts_with(member)) {
+            entry.unpack_in(directory).expect("the entry can be unpacked");
+        }
+    }
 }

@@ -84,6 +84,7 @@ impl Results {
             analysis,
             coverage,
             rules: &rules,
+            is_run: info.is_some(),
             strictness,
             crashes: &crashes,
             set_aside,

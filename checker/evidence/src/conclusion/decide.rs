@@ -40,6 +40,9 @@ pub struct Facts<'a> {
     pub coverage: &'a Coverage,
     /// All evidence rules with their results.
     pub rules: &'a [Rule],
+    /// Whether the history is checked as part of its run. A file alone says nothing about a descriptor or a load, so its
+    /// stalls have no excuse.
+    pub is_run: bool,
     /// The level of `--evidence`.
     pub strictness: Strictness,
     /// See [`crashes()`](crate::crashes()).
@@ -182,13 +185,15 @@ impl Facts<'_> {
                     ..finding(FindingKind::Stall, Certainty::Observed, name)
                 }
             }
-            (_, Some(Failure::Stall)) => match StallExcuse::of(name, self.history, self.coverage) {
-                None => finding(FindingKind::Stall, Certainty::Observed, name),
-                excuse => Finding {
-                    excuse,
-                    ..finding(FindingKind::Stall, Certainty::Suspected, name)
-                },
-            },
+            (_, Some(Failure::Stall)) => {
+                match StallExcuse::of(name, self.history, self.coverage).filter(|_| self.is_run) {
+                    None => finding(FindingKind::Stall, Certainty::Observed, name),
+                    excuse => Finding {
+                        excuse,
+                        ..finding(FindingKind::Stall, Certainty::Suspected, name)
+                    },
+                }
+            }
             (_, Some(Failure::Suspected)) if STALL_RULES.contains(&name) => {
                 finding(FindingKind::Stall, Certainty::Suspected, name)
             }
@@ -275,6 +280,7 @@ mod tests {
             coverage: &Coverage::new(&history),
             rules,
             strictness,
+            is_run: true,
             crashes: &[],
             set_aside: Vec::new(),
             steps: None,

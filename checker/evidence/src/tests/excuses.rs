@@ -19,6 +19,7 @@ fn verdict(history: &History) -> (&'static str, Option<StallExcuse>) {
         coverage: &coverage,
         rules: &crate::rules(history, &analysis, &coverage, None, Writer::Gone),
         strictness: Strictness::Strict,
+        is_run: true,
         crashes: &[],
         set_aside: Vec::new(),
         steps: None,

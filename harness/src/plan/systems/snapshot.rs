@@ -199,7 +199,10 @@ mod tests {
         let dir = home.path().join("my");
         std::fs::create_dir_all(dir.join("bin")).unwrap();
         std::fs::write(dir.join("bin/client"), "#!/bin/sh\n").unwrap();
-        std::fs::set_permissions(dir.join("bin/client"), std::fs::Permissions::from_mode(0o755)).unwrap();
+        // With a strict umask, the file would be private.
+        for name in ["bin", "bin/client"] {
+            std::fs::set_permissions(dir.join(name), std::fs::Permissions::from_mode(0o755)).unwrap();
+        }
         std::fs::write(dir.join("huge"), vec![0; FILE_BYTES_MAX as usize + 1]).unwrap();
         std::fs::write(home.path().join("outside"), "x").unwrap();
         let text = r#"

@@ -239,7 +239,7 @@ fn terminate_a_run_that_has_copied_a_private_file(network: &str) {
         .spawn()
         .unwrap();
     wait_for_operations(&place);
-    let copies = || shell(&place, "find store -name .env");
+    let copies = || shell(&place, "grep -rl made-up store || true");
     assert_ne!(copies(), "");
     kill(Pid::from_raw(child.id() as i32), Signal::SIGTERM).unwrap();
     // The output ends with the last process of the run.
@@ -291,7 +291,7 @@ fn timed_faults_leave_a_log_beside_the_descriptor_as_it_was() {
     assert_eq!(std::fs::read_to_string(&log).unwrap(), "old\n");
     assert_eq!(place.read(&format!("files{log}.appended")).lines().count(), 3);
     assert_eq!(
-        shell(&place, "cat .env; find store -name '.env*'"),
+        shell(&place, "cat .env; ! grep -rl made-up store"),
         "PASSWORD=made-up\n"
     );
 }
