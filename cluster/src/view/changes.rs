@@ -19,7 +19,7 @@ struct ChangedFile {
 }
 
 impl View {
-    /// The files that programs have written since the last reset, except private files and those of runtimes.
+    /// The files that programs have written since the last reset, except private files and runtime caches.
     pub(crate) fn written_paths(&self) -> Vec<PathBuf> {
         let mut paths = Vec::from_iter(self.kept_files().map(|it| it.path));
         paths.sort();

@@ -1,7 +1,7 @@
 //! Chooses the directories that get an overlay.
 //!
 //! An ordinary user can have no overlay on `/`, and an overlay cannot copy the directories of other users. So each place that
-//! the user can write to needs a *root* of its own. A search finds these places before any program starts.
+//! the user can write to needs a separate *root*. A search finds these places before any program starts.
 
 use super::limits::has_known_owner;
 use super::mount_table::MountTable;

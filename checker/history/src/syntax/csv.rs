@@ -149,7 +149,7 @@ impl Table {
 fn are_names(cells: &[&str], names: &[String]) -> bool {
     let filled = || cells.iter().filter(|cell| !cell.is_empty());
     let is_name = |cell: &&&str| names.iter().any(|name| name.eq_ignore_ascii_case(cell));
-    // A kind of lines such as `decided` may also be the name of a column, but not of its own column.
+    // A data cell such as `decided` may equal a column's name. In a repeated header, it is also in that column.
     let is_aligned = cells
         .iter()
         .zip(names)

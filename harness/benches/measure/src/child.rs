@@ -46,7 +46,7 @@ pub async fn run(
         .kill_on_drop(true)
         .spawn()
         .with_context(|| format!("cannot start {}", program.display()))?;
-    let pid = Pid::from_raw(child.id().expect("nobody has waited for it").cast_signed());
+    let pid = Pid::from_raw(child.id().expect("the child has not been reaped").cast_signed());
     let mut output = pin!(child.wait_with_output());
     let result = tokio::select! {
         output = &mut output => return Ok(Some(output?)),

@@ -57,7 +57,7 @@ pub fn series(options: &TestOptions, seed: Option<u64>) -> Result<u8> {
     Ok(super::excuse_unknown(options, code, series.has_failure))
 }
 
-/// Runs that share this terminal and the user's store, unlike those of a campaign.
+/// The runs of `--test-count`. Unlike a campaign's runs, they share this terminal and the user's store.
 struct Series {
     rules: SeriesRules,
     seed: Option<u64>,
