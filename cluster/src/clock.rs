@@ -125,31 +125,25 @@ impl Clock {
     /// previous strobe, or 0 if there was none.
     ///
     /// # Errors
-    /// When the thread of a strobe cannot be started.
+    /// When the thread of a strobe cannot be started, or the effect needs a monotonic clock that is not in the scope of the run.
     pub fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
-        self.apply(effect, 1000)
-    }
-
-    /// Like [`Clock::set`] with a rate, but for the monotonic clock too. The next fault restores the rate of that
-    /// clock, which keeps the time that it has gained or lost.
-    ///
-    /// # Errors
-    /// Also if the monotonic clock is not in the scope of the run.
-    pub fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error> {
-        match self.scope {
-            ClockScope::WallAndMonotonic => self.apply(ClockEffect::Rate { per_mille }, per_mille),
-            ClockScope::Wall => Err(failure!(
-                "the nodes of this run have no adjustable monotonic clocks"
-            )),
-        }
-    }
-
-    fn apply(&self, effect: ClockEffect, monotonic_per_mille: u64) -> Result<u64, Error> {
+        // The next fault restores the rate of the monotonic clock, which keeps the time that it has gained or lost.
+        let monotonic_per_mille = match (effect, self.scope) {
+            (ClockEffect::MonotonicRate { per_mille }, ClockScope::WallAndMonotonic) => per_mille,
+            (ClockEffect::MonotonicRate { .. }, ClockScope::Wall) => {
+                return Err(failure!(
+                    "the nodes of this run have no adjustable monotonic clocks"
+                ));
+            }
+            _ => 1000,
+        };
         let mut strobe = lock(&self.strobe);
         let jumps = strobe.take().map_or(0, Strobe::stop);
         let next = |before: Setting, now_ns| match effect {
             ClockEffect::Offset { ms } | ClockEffect::Strobe { ms, .. } => offset(ms),
-            ClockEffect::Rate { per_mille } => before.at_rate(per_mille, now_ns),
+            ClockEffect::Rate { per_mille } | ClockEffect::MonotonicRate { per_mille } => {
+                before.at_rate(per_mille, now_ns)
+            }
         };
         self.shared.clock.change(&next, monotonic_per_mille);
         self.shared.forget_reads();

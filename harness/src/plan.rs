@@ -203,7 +203,13 @@ impl Plan {
     /// The clocks that the faults change, if any.
     pub fn clocks(&self) -> Option<cluster::ClockScope> {
         let scope = |planned: &PlannedFault| {
-            if planned.monotonic {
+            if matches!(
+                planned.fault,
+                history::Fault::Clock {
+                    effect: history::fault::ClockEffect::MonotonicRate { .. },
+                    ..
+                }
+            ) {
                 cluster::ClockScope::WallAndMonotonic
             } else {
                 cluster::ClockScope::Wall

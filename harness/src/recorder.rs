@@ -23,8 +23,7 @@ use extra_responses::ExtraResponses;
 use history::exit::ExitRecord;
 use history::timeline::FaultSpan;
 use history::{
-    Cause, Event, EventType, Fault, FaultName, FaultStep, Header, History, Note, Phase, Promises, Setup,
-    Writer,
+    Cause, Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Setup, Writer,
 };
 pub use lines::Line;
 use schemars::JsonSchema;
@@ -406,14 +405,7 @@ impl Recorder {
 
     fn write_exit(&self, mut exit: ExitRecord) {
         exit.fatal_lines = exit.fatal_lines.into_iter().map(masked).collect();
-        self.note_extension(ExitRecord::NOTE, &exit);
-    }
-
-    /// Records a note of a kind that [`Note`] lacks.
-    pub fn note_extension(&self, kind: &str, value: &impl Serialize) {
-        let mut state = lock(&self.state);
-        let value = serde_json::value::to_raw_value(value).expect("a note is plain data");
-        self.add(&mut state, Line::Extension(self.now_ns(), kind.to_owned(), value));
+        nemesis::Journal::note(self, Note::ExitRecord(exit));
     }
 }
 
@@ -438,10 +430,6 @@ impl nemesis::Journal for Recorder {
             .progress
             .as_ref()
             .is_some_and(|it| it.may_keep(fault))
-    }
-
-    fn name_fault(&self, name: &FaultName) {
-        self.note_extension(FaultName::NOTE, name);
     }
 
     fn note(&self, mut note: Note) {

@@ -22,7 +22,7 @@ const ALLOWED: [(&str, &[&str]); 23] = [
         "checker",
         &["history", "isolation", "linearizable-core", "test-support"],
     ),
-    ("evidence", &["history", "checker", "steps"]),
+    ("evidence", &["history", "checker"]),
     ("protocols", &["history"]),
     ("secrets", &[]),
     ("descriptor", &["history", "protocols", "secrets"]),
@@ -43,7 +43,7 @@ const ALLOWED: [(&str, &[&str]); 23] = [
     ("nemesis", &["cluster", "descriptor", "disk", "history"]),
     ("paxos", &["test-support"]),
     ("payload", &[]),
-    ("steps", &[]),
+    ("steps", &["history"]),
     (
         "results",
         &[

@@ -144,7 +144,7 @@ pub fn check_schedule(schedule: &Schedule, capabilities: &dyn Capabilities) -> R
             .into_iter()
             .find_map(|need| capabilities.obstacle(need))
         {
-            let fault = format!("fault {} of the schedule ({})", planned.id, planned.kind());
+            let fault = format!("fault {} of the schedule ({})", planned.id, planned.fault.kind());
             return Err(Unsupported::new(fault, capabilities, &reason, "remove it"));
         }
     }

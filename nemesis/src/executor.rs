@@ -44,7 +44,7 @@ use upgrades::from_version;
 
 use crate::{PlannedFault, Schedule, Trigger};
 use cluster::Cluster;
-use history::{Fault, FaultName, FaultNote, FaultStep, Note};
+use history::{Fault, FaultNote, FaultStep, Note};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -55,9 +55,6 @@ use tokio::time::Instant;
 pub trait Journal: Send + Sync {
     /// Records an event that happened now.
     fn note(&self, note: Note);
-
-    /// Records the name of a fault that its steps cannot express.
-    fn name_fault(&self, name: &FaultName);
 
     /// The number of operations invoked so far.
     fn operations(&self) -> u64;
@@ -388,14 +385,6 @@ impl Task {
             felt: took_effect,
             evidence,
         };
-        // The first step of a fault is one of these.
-        if matches!(
-            step,
-            FaultStep::Requested | FaultStep::Skipped | FaultStep::Failed
-        ) && let Some(name) = self.planned.name()
-        {
-            self.journal.name_fault(&name);
-        }
         self.journal.note(Note::Fault(note));
         if step == FaultStep::Installed {
             self.is_active.send_replace(true);

@@ -4,11 +4,7 @@
 //!
 //! # Adding a form of fault
 //!
-//! - Add a field for it to `PlannedFault` in `nemesis/src/schedule.rs`, like `monotonic`. Validate the field in
-//!   `schedule/file/check.rs`, and return the fault's kind and words from `PlannedFault::extension`.
-//! - As its `fault`, use the built-in fault that stops or degrades the same nodes and links. That fault decides
-//!   quorums, expected progress and the shape in the timeline. Evidence rules and reports take the kind and the
-//!   words from the `FaultName` that the executor records; live displays show the built-in fault.
+//! - Add its variant or its effect to `Fault` in `checker/history/src/fault.rs`, and validate it in `schedule/file/check.rs`.
 //! - Implement the effect in `cluster/src/`. For disks, see `fault.rs` and `filesystem/requests.rs` in
 //!   `cluster/disk/src/`.
 //! - Add its row in `nemesis/src/package/`. Use `.by_name()`, unless the schedules of existing seeds may change.

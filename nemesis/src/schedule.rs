@@ -45,8 +45,8 @@ pub use outage::Outage;
 
 use crate::{Error, Interval, Package, Target, role};
 use disk::CrashPoint;
-use history::fault::{ClockEffect, PacketMatch};
-use history::{Fault, FaultName, Flap};
+use history::fault::PacketMatch;
+use history::{Fault, Flap};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -176,7 +176,7 @@ pub struct PlannedFault {
     /// path in `{data}`. Defaults to all files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<String>,
-    /// Makes a clock fault with the effect `rate` change the rate of the monotonic clock too.
+    /// Turns the clock effect `rate` into `monotonic-rate` when the schedule is read.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub monotonic: bool,
     /// For a power failure: from `start_ms` to `end_ms`, repeatedly cut the power of one of the nodes at crash
@@ -211,33 +211,6 @@ impl PlannedFault {
             in_recovery: Vec::new(),
             fault,
         }
-    }
-
-    /// The kind and the action of a fault that `fault` alone does not describe. Each such fault has a field in
-    /// this struct, and an arm here.
-    fn extension(&self) -> Option<(&'static str, String)> {
-        match &self.fault {
-            Fault::Clock {
-                effect: effect @ ClockEffect::Rate { .. },
-                ..
-            } if self.monotonic => Some(("clock", format!("{effect} (monotonic too)"))),
-            _ => None,
-        }
-    }
-
-    /// The kind of the fault, as in `--nemesis`.
-    pub fn kind(&self) -> &'static str {
-        self.extension().map_or(self.fault.kind(), |(kind, _)| kind)
-    }
-
-    /// The name for the history; `None` if `fault` describes the fault.
-    pub(crate) fn name(&self) -> Option<FaultName> {
-        let (kind, action) = self.extension()?;
-        Some(FaultName {
-            id: self.id,
-            kind: kind.to_owned(),
-            action,
-        })
     }
 
     /// The events that the fault waits for.

@@ -1,6 +1,6 @@
 //! The content of `results.json`: a run's verdict and everything that supports it, in machine-readable form.
 //!
-//! The format is stable. Within `harness.results/v1`, fields are only added, and a field that lists its
+//! The format is stable. Within `harness.results/v2`, fields are only added, and a field that lists its
 //! values may gain more values. Times are relative to the start of the run's clock, in the unit given by the
 //! field's suffix. The doc comments double as the descriptions in the JSON Schema.
 //!
@@ -32,13 +32,12 @@ pub mod groups;
 mod isolation;
 mod likely_cause;
 mod losses;
+pub(crate) mod migration;
 mod mistakes;
 mod nemesis;
 mod next_step;
 pub mod observations;
-mod older;
 mod origin;
-mod other_findings;
 pub(crate) mod phases;
 mod primary;
 mod protocol_rules;
@@ -85,7 +84,7 @@ use restarts::RestartRow;
 pub use run_info::{Environment, ProgramFile, RunInfo, Scenario, SystemRow};
 pub use spans::SpanRow;
 pub(crate) use stepped::shown_trace;
-pub use stepped::{STEPS_FILE, put_stepped_violation_first};
+pub use stepped::{STEPS_FILE, TRACE_SCHEMA, put_stepped_violation_first};
 pub use undecided::{SampleRow, SuspectRow, UndecidedRow, UnknownRow};
 pub use unknown_updates::UnknownUpdatesRow;
 pub use versions::VersionsRow;
@@ -97,9 +96,9 @@ pub use violation::stream::{StreamChangeRow, StreamRow, TITLES as STREAM_TITLES}
 pub use violation::{LogRow, ViolationRow};
 
 /// The format identifier.
-pub const SCHEMA: &str = "harness.results/v1";
+pub const SCHEMA: &str = "harness.results/v2";
 /// The `$id` of the JSON Schema. It is a URN and cannot be fetched.
-const SCHEMA_ID: &str = "urn:harness:schema:results:v1";
+const SCHEMA_ID: &str = "urn:harness:schema:results:v2";
 
 /// Returns the JSON Schema of `results.json`.
 pub fn schema() -> serde_json::Value {
@@ -111,7 +110,7 @@ pub fn schema() -> serde_json::Value {
 /// Results of a run, or of checking a history file.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Results {
-    /// The format identifier: `harness.results/v1`.
+    /// The format identifier: `harness.results/v2`.
     pub schema: String,
     /// The verdict.
     pub verdict: Outcome,
@@ -154,11 +153,8 @@ pub struct Results {
     /// The further search that would cover most. Absent if none would add anything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_search: Option<steps::NextSearch>,
-    /// The first stall or crash of each further group in `finding_groups`. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub other_findings: Vec<steps::OtherFinding>,
     /// All findings of the search in groups of similar ones, the worst first. The first group begins with the finding in
-    /// `steps`. Absent if there are none, and in the runs of earlier versions.
+    /// `steps`. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub finding_groups: Vec<GroupRow>,
     /// Phases of the run, in order.
@@ -259,14 +255,12 @@ pub struct Results {
 }
 
 impl Results {
-    /// Parses a document of any version. Use no other function for that: each kind of input would compile the large parser again.
+    /// Parses a document of this or an earlier version. Use no other function for that: each kind of input would compile the large parser again.
     ///
     /// # Errors
     /// If the bytes are no such document.
     pub fn from_json(json: &[u8]) -> serde_json::Result<Results> {
-        let mut results: Results = serde_json::from_slice(json)?;
-        results.restore_conclusion();
-        Ok(results)
+        migration::results(json)
     }
 
     /// The redaction that reports apply to logs and the history.

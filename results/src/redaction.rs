@@ -357,11 +357,8 @@ fn free_text(note: &mut Note) -> Option<&mut String> {
         Note::Exit { status, .. } => Some(status),
         Note::PrimaryLog { line, .. } => Some(line),
         Note::InvalidOutput { problem, .. } => Some(problem),
-        Note::Phase(_)
-        | Note::Stop(_)
-        | Note::Primary { .. }
-        | Note::ClientEnd { .. }
-        | Note::ExtraAnswer { .. } => None,
+        // Outputs quote the other notes only through the results, which are redacted as a whole.
+        _ => None,
     }
 }
 

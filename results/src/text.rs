@@ -63,7 +63,7 @@ pub fn all_of(number: usize, noun: &str) -> String {
 
 /// How a sentence refers to the file of a history.
 pub fn file_name(history: &History) -> &'static str {
-    if history.source_lines().are_recorded() {
+    if history.lines.are_recorded() {
         "the history file"
     } else {
         "history.jsonl"

@@ -20,11 +20,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Conclusion {
     /// The ways in which the system has failed, the gravest first. They begin with one entry for each of `violations`,
-    /// in the same order. Absent if there are none, and in the results of earlier versions.
+    /// in the same order. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Finding>,
-    /// The failed evidence rules that count and are no finding, causes first. Absent if there are none, and in the
-    /// results of earlier versions.
+    /// The failed evidence rules that count and are no finding, causes first. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub weaknesses: Vec<Rule>,
     /// Observations that count neither for nor against the system, doubts first. Absent if there are none.

@@ -10,7 +10,6 @@ mod after_failover;
 mod attempts;
 pub mod exposure;
 mod intervals;
-mod names;
 mod overlap;
 mod progress;
 pub mod quorum;
@@ -20,7 +19,6 @@ use history::timeline::{FaultSpan, faults, phases};
 use history::{Fault, History, Outcome, Phase};
 pub(crate) use intervals::merged;
 use intervals::{any_contains, containing, contains, fully_active_ns, lasted_ns, shared_ns};
-pub use names::FaultNames;
 pub(crate) use progress::needs_failover;
 pub use progress::{Allowance, FAILOVER_WAIT_NS, Failover, LiveProgress, Progress, Stall};
 use quorum::Outages;
@@ -132,22 +130,19 @@ pub struct Coverage {
     pub main_ns: (u64, u64),
     /// All faults.
     pub faults: Vec<FaultSpan>,
-    /// The kinds and descriptions of `faults`.
-    pub names: FaultNames,
 }
 
 impl Coverage {
     /// Measures a history.
     pub fn new(history: &History) -> Coverage {
         let end_ns = history.end_ns();
-        let (faults, names) = (faults(history), FaultNames::new(history));
+        let faults = faults(history);
         let main_ns = main_phase(history);
         let Outages { lost, on_and_off } = quorum::outages(history, &faults, end_ns);
         // An intermittent quorum is not enough to expect success.
         let not_steady = merged(lost.iter().chain(&on_and_off).copied().collect());
         let mut coverage = Coverage {
-            kinds: kinds(history, &faults, &names, &not_steady, end_ns),
-            names,
+            kinds: kinds(history, &faults, &not_steady, end_ns),
             functions: history.functions.iter().cloned().collect(),
             main_ns: (main_ns.0, main_ns.1.min(end_ns)),
             knows_nodes: !history.nodes.is_empty(),
@@ -168,7 +163,7 @@ impl Coverage {
         let allowed_ns = coverage.progress.allowance.total_ns();
         let beyond = after_failover::spans(&faults, &not_steady, coverage.main_ns, allowed_ns);
         for kind in &mut coverage.kinds {
-            let active = fully_active(&faults, &coverage.names, &kind.kind);
+            let active = fully_active(&faults, &kind.kind);
             kind.active_beyond_failover_ns = shared_ns(&active, &beyond);
         }
         coverage.in_flight_at_change = overlap::in_flight_at_change(history, &faults);
@@ -206,9 +201,9 @@ impl Coverage {
         let active: Vec<Vec<(u64, u64)>> = self
             .kinds
             .iter()
-            .map(|kind| active(faults, &self.names, &kind.kind, end_ns))
+            .map(|kind| active(faults, &kind.kind, end_ns))
             .collect();
-        let of_kind = |kind: &KindCoverage| fully_active(faults, &self.names, &kind.kind);
+        let of_kind = |kind: &KindCoverage| fully_active(faults, &kind.kind);
         let fully_active = Vec::from_iter(self.kinds.iter().map(of_kind));
         let functions = history.functions.len();
         let mut main_ok = vec![false; functions];
@@ -306,17 +301,17 @@ fn main_phase(history: &History) -> (u64, u64) {
 }
 
 /// Intervals with at least one active fault of a kind.
-fn active(faults: &[FaultSpan], names: &FaultNames, kind: &str, end_ns: u64) -> Vec<(u64, u64)> {
-    let of_kind = faults.iter().filter(|span| names.kind(span) == kind);
+fn active(faults: &[FaultSpan], kind: &str, end_ns: u64) -> Vec<(u64, u64)> {
+    let of_kind = faults.iter().filter(|span| span.fault.kind() == kind);
     merged(of_kind.filter_map(|span| span.active_ns(end_ns)).collect())
 }
 
 /// Like [`active`], but each fault ends when its healing begins. Flapping faults are left out, because an operation can succeed
 /// between their phases.
-fn fully_active(faults: &[FaultSpan], names: &FaultNames, kind: &str) -> Vec<(u64, u64)> {
+fn fully_active(faults: &[FaultSpan], kind: &str) -> Vec<(u64, u64)> {
     let of_kind = faults
         .iter()
-        .filter(|span| names.kind(span) == kind && span.fault.flap().is_none());
+        .filter(|span| span.fault.kind() == kind && span.fault.flap().is_none());
     merged(of_kind.filter_map(fully_active_ns).collect())
 }
 
@@ -331,7 +326,6 @@ fn calm_ns(faults: &[FaultSpan], within: (u64, u64), end_ns: u64) -> u64 {
 fn kinds(
     history: &History,
     faults: &[FaultSpan],
-    names: &FaultNames,
     no_quorum: &[(u64, u64)],
     end_ns: u64,
 ) -> Vec<KindCoverage> {
@@ -341,13 +335,13 @@ fn kinds(
         .flat_map(|header| header.nemesis.iter().map(String::as_str));
     let mut kinds: Vec<&str> = requested.collect();
     for span in faults {
-        if !kinds.contains(&names.kind(span)) {
-            kinds.push(names.kind(span));
+        if !kinds.contains(&span.fault.kind()) {
+            kinds.push(span.fault.kind());
         }
     }
     let coverage = |kind: &str| {
-        let active = active(faults, names, kind, end_ns);
-        let of_kind = || faults.iter().filter(|span| names.kind(span) == kind);
+        let active = active(faults, kind, end_ns);
+        let of_kind = || faults.iter().filter(|span| span.fault.kind() == kind);
         let installed = Vec::from_iter(of_kind().filter(|span| span.installed_ns.is_some()));
         KindCoverage {
             kind: kind.to_owned(),

@@ -158,7 +158,7 @@ pub(crate) fn set_aside(history: &History, faults: &[FaultSpan]) -> Vec<SetAside
         let (name, at_s, how) = (visible(node, 40), seconds(at_ns), describe(&ending));
         let text = format!("{name} exited during a fault of its disk, at {at_s:.1} s: {how}");
         is_excused(faults, node, at_ns, &ending)
-            .then(|| SetAside::new(table::DISK_EXIT, text).at([node]).about(how))
+            .then(|| table::set_aside(table::DISK_EXIT, text).at([node]).about(how))
     };
     exits(history).filter_map(entry).collect()
 }

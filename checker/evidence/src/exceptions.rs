@@ -3,9 +3,10 @@
 //! An exception is no verdict, because programs also log exceptions on purpose. But it may have ended a thread that the node
 //! needs. Stepped rounds check that with a liveness check, and [`stopped_node`] checks the timed part of a run.
 
-use crate::notes::Comparison;
-pub use crate::notes::{Exception, ExceptionStep};
-use crate::{Failure, Rule, SetAside, notes, recorded, table};
+use crate::{Failure, Rule, SetAside, recorded, table};
+use history::note::Comparison;
+pub use history::note::{Exception, ExceptionStep};
+use history::notes;
 use history::text::{seconds, visible};
 use history::{History, Outcome, Phase, timeline};
 use std::collections::BTreeMap;
@@ -17,35 +18,30 @@ const BACKLOG_NS: u64 = 1_000_000_000;
 /// The least number of its operations that have to fail in that time.
 const FAILURES_MIN: usize = 3;
 
-impl Exception {
-    /// The kind of the note.
-    pub const NOTE: &str = "survived-exception";
-
-    fn first_place(&self) -> String {
-        let Some(ExceptionStep { round, number, file }) = &self.step else {
-            return format!("at {:.1} s", self.first_us as f64 / 1e6);
-        };
-        let mut place = match number {
-            0 => "during the start".to_owned(),
-            number => format!("in step {number}"),
-        };
-        place.extend(round.map(|round| format!(" of round {round}")));
-        place.extend(file.as_ref().map(|file| format!(" ({file} in the run)")));
-        place
-    }
+fn first_place(exception: &Exception) -> String {
+    let Some(ExceptionStep { round, number, file }) = &exception.step else {
+        return format!("at {:.1} s", exception.first_us as f64 / 1e6);
+    };
+    let mut place = match number {
+        0 => "during the start".to_owned(),
+        number => format!("in step {number}"),
+    };
+    place.extend(round.map(|round| format!(" of round {round}")));
+    place.extend(file.as_ref().map(|file| format!(" ({file} in the run)")));
+    place
 }
 
 /// Each distinct exception, and each node of which the timed part cannot tell whether it still worked afterwards.
 pub(crate) fn set_aside(history: &History) -> Vec<SetAside> {
-    let mut entries = Vec::from_iter(notes::EXCEPTION.all(history).map(|it| {
+    let mut entries = Vec::from_iter(notes!(history, Exception).map(|it| {
         let text = format!(
             "a node survived an exception, first {} {}: {}",
             it.node,
-            it.first_place(),
+            first_place(it),
             it.text
         );
-        SetAside::new(table::EXCEPTION, text)
-            .about(it.signature)
+        table::set_aside(table::EXCEPTION, text)
+            .about(&it.signature)
             .times(it.count)
     }));
     for (exception, aftermath) in aftermaths(history) {
@@ -54,7 +50,7 @@ pub(crate) fn set_aside(history: &History) -> Vec<SetAside> {
                 "no operation and no compared line shows whether {} still worked after its last exception",
                 exception.node
             );
-            entries.push(SetAside::new(table::NODE_NOT_CHECKED, text).at([exception.node]));
+            entries.push(table::set_aside(table::NODE_NOT_CHECKED, text).at([exception.node]));
         }
     }
     entries
@@ -87,7 +83,7 @@ enum Aftermath {
 
 /// The last exception of each node outside stepped rounds, and what the node did afterwards.
 fn aftermaths(history: &History) -> Vec<(Exception, Aftermath)> {
-    let mut timed = Vec::from_iter(notes::EXCEPTION.all(history).filter(|it| it.step.is_none()));
+    let mut timed = Vec::from_iter(notes!(history, Exception).filter(|it| it.step.is_none()).cloned());
     timed.sort_by_key(|it| it.last_us);
     let last = BTreeMap::from_iter(timed.into_iter().map(|it| (it.node.clone(), it)));
     let with_aftermath = |it: Exception| {
@@ -164,14 +160,14 @@ mod tests {
             "signature": "KeyError at a.py:3", "text": "KeyError: 7 at a.py:3", "node": "n3", "count": 2,
             "first_us": 5_000_000, "last_us": 5_000_000,
         });
-        Run::new(3).note(29_000, Exception::NOTE, &exception)
+        Run::new(3).note(29_000, "survived-exception", &exception)
     }
 
     fn with_lines(run: Run, n3_s: u64) -> Run {
         let last = json!({"n1": 25_000_000, "n2": 25_000_000, "n3": n3_s * 1_000_000});
         let lines =
             json!({"patterns": [], "disagreements": [], "is_only_check": false, "last_value_us": last});
-        run.note(29_000, Comparison::NOTE, &lines)
+        run.note(29_000, "agreement", &lines)
     }
 
     fn judge(run: &Run, refuses_from_ms: u64) -> (Option<String>, Vec<String>) {

@@ -100,7 +100,7 @@ pub fn confirmed(history: &History, coverage: &Coverage) -> Rule {
         }
         let value = format!(
             "{} could not be healed: {}",
-            coverage.names.describe(span, history::text::fault),
+            history::text::fault(&span.fault),
             one_line(error, 300)
         );
         return Rule::of_system(failure, NAME, false, value);
@@ -108,7 +108,7 @@ pub fn confirmed(history: &History, coverage: &Coverage) -> Rule {
     let value = format!("{confirmed} of {installed} faults had an observable effect");
     match unexplained_miss(coverage, installed - confirmed, installed) {
         Some(span) => {
-            let fault = coverage.names.describe(span, history::text::fault);
+            let fault = history::text::fault(&span.fault);
             Rule::new(NAME, false, format!("{value}; {fault} had none"))
         }
         None => Rule::new(NAME, true, value),

@@ -1,22 +1,21 @@
 //! The groups of similar findings that the search of a run has recorded.
 
 use crate::rounds::has_stepped_cause;
-use crate::{notes, stepped_stall};
-use history::text::listed;
-use history::{Cause, History};
-use steps::{FindingGroup, Signature, Symptom};
+use crate::stepped_stall;
+use history::search::{FindingGroup, Signature};
+use history::{Cause, History, notes};
 
 /// The file in a run's directory with the trace of the first group, or of a replay.
 pub const TRACE_FILE: &str = "trace.json";
 
 /// The groups, the worst first. Omits the stalls that do not count, and groups that name a file outside the run's directory.
 pub fn finding_groups(history: &History) -> Vec<FindingGroup> {
-    let mut groups = Vec::from_iter(notes::FINDING_GROUP.all(history));
+    let mut groups = Vec::from_iter(notes!(history, FindingGroup).cloned());
     // A run can also end between the notes of two groups.
-    if let Some(interim) = notes::INTERIM_FINDINGS.last(history)
+    if let Some(interim) = notes!(history, InterimFindings).next_back()
         && interim.groups.len() > groups.len()
     {
-        groups = interim.groups;
+        groups.clone_from(&interim.groups);
     }
     let counts = |(position, group): &(usize, FindingGroup)| match (&group.signature, position) {
         (Signature::Stall { .. }, 0) => stepped_stall(history).is_some(),
@@ -37,19 +36,4 @@ fn has_plain_files(group: &FindingGroup) -> bool {
     !group.examples.is_empty()
         && is_plain(&group.trace_file)
         && group.examples.iter().all(|example| is_plain(&example.file))
-}
-
-/// `a stall of n1 and n3, in which n3 keeps printing "full"`
-pub fn stall_phrase(nodes: &[String], symptom: Option<&Symptom>) -> String {
-    let repeated = match symptom {
-        None => String::new(),
-        Some(Symptom::Silence) => ", in which no message repeats".to_owned(),
-        Some(Symptom::Output { node, text }) => {
-            format!(", in which {node} keeps printing \"{}\"", text.trim())
-        }
-        Some(Symptom::Message { node, text }) => {
-            format!(", in which {node} keeps sending \"{}\"", text.trim())
-        }
-    };
-    format!("a stall of {}{repeated}", listed(nodes, "and"))
 }

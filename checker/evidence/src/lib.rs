@@ -7,7 +7,7 @@
 //! [`Coverage`] measures what a history exercised, and [`rules`] compares the measurements with the required
 //! minimums. [`conclusion`] decides the verdict, and the crate `results` words it.
 //!
-//! Read next: [`table`] for the list of rules, [`notes`] for the stored findings, [`set_aside`] for excused evidence,
+//! Read next: [`table`] for the list of rules, [`set_aside`] for excused evidence,
 //! [`coverage`] for the measurements, `operations`, `faults`, `progress`, `standstill` and
 //! `elements` for the rules, [`mod@crashes`] for nodes that exited unexpectedly.
 
@@ -17,7 +17,6 @@ pub mod coverage;
 pub mod crashes;
 mod elements;
 pub mod exceptions;
-mod excused;
 mod failed_restarts;
 mod faults;
 mod final_reads;
@@ -26,7 +25,6 @@ mod finished;
 mod groups;
 mod locks;
 pub mod misses;
-pub mod notes;
 mod operations;
 mod operator;
 mod progress;
@@ -47,22 +45,16 @@ mod upgrades;
 pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
-pub use excused::SetAside;
 pub use failed_restarts::{exit_records, failed_restart, failed_restarts};
 pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
 pub use finished::{RunFacts, Writer};
-pub use groups::{TRACE_FILE, finding_groups, stall_phrase};
-pub use notes::Fallback;
-pub use notes::LoopbackCall;
-pub use notes::OperatorNote;
-pub use notes::{InterimFindings, MACHINE_LIMIT_NOTE, machine_limit};
+pub use groups::{TRACE_FILE, finding_groups};
+pub use history::note::{Fallback, LoopbackCall, OperatorNote, SetAside};
 pub use operator::futile_operator_requests;
 pub use progress::{NAME as PROGRESS, final_stall, stall};
 pub use recorded::counts_jobs;
 pub use recorded::search_report;
-pub use rounds::{
-    is_clear_stall, next_search, no_stepped_rounds, other_findings, protocol_rules, stepped_stall,
-};
+pub use rounds::{is_clear_stall, next_search, no_stepped_rounds, protocol_rules, stepped_stall};
 pub use rule::{Failure, Rule, not_applicable};
 pub use strictness::Strictness;
 pub use table::{FINDINGS_CONFIRMED, STEPS_FIT, STEPS_REPEATED};
@@ -92,7 +84,7 @@ pub fn rules(
     rules.extend(rounds::steps_fit(history));
     rules.extend(rounds::steps_repeated(history));
     let lines = agreement::Comparison::of(history);
-    rules.extend(lines.as_ref().map(agreement::Comparison::rule));
+    rules.extend(lines.as_ref().map(agreement::rule));
     let lines = lines.unwrap_or_default();
     let is_invalid = analysis.verdict == Verdict::Invalid || !lines.disagreements.is_empty();
     let stall = stepped_stall(history);

@@ -49,7 +49,7 @@ pub fn nothing_answered(history: &History) -> Option<Rule> {
         .filter(|it| it.outcome == Outcome::Ok)
         .peekable();
     let has_success = successes.peek().is_some();
-    let checks_all = history.header.is_some() || !history.subscriptions.is_empty() || history.has_own_model();
+    let checks_all = history.header.is_some() || !history.subscriptions.is_empty() || history.has_own_model;
     let value = if history.operations.is_empty() {
         "there are no operations to check"
     } else if !has_success {

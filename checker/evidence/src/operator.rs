@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 /// A clause for each request that was sent and never succeeded.
 pub fn futile_operator_requests(history: &History) -> Vec<String> {
     let mut errors: BTreeMap<String, Option<String>> = BTreeMap::new();
-    for note in crate::notes::OPERATOR.all(history) {
+    for note in history::notes!(history, Operator).cloned() {
         errors
             .entry(note.request)
             .or_insert(note.error.clone())

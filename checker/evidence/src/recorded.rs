@@ -23,8 +23,10 @@ pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
 }
 
 /// What the search of stepped rounds has reported. `None` if the history has no such note.
-pub fn search_report(history: &History) -> Option<steps::SearchReport> {
-    crate::notes::SEARCH.last(history)
+pub fn search_report(history: &History) -> Option<history::search::SearchReport> {
+    history::notes!(history, Search)
+        .next_back()
+        .map(|report| (**report).clone())
 }
 
 /// Whether only the primary serves clients.

@@ -2,19 +2,21 @@
 //! because the cluster of a round is too short-lived for those rules.
 
 use crate::recorded::search_report;
-use crate::{Failure, Rule, SetAside, notes, table};
+use crate::{Failure, Rule, SetAside, table};
+use history::note::ConsoleNote;
+use history::notes;
+use history::search::{Coverage, NextSearch, Shortfall, StallNote};
 use history::text::{count, counted, listed, visible};
 use history::{Cause, History, Operation, Outcome};
-use steps::{OtherFinding, Shortfall, StallNote};
 
 /// The rules of the protocol that the stepped rounds have tested, and those that they have not.
-pub fn protocol_rules(history: &History) -> Vec<steps::Coverage> {
-    notes::COVERAGE.all(history).flatten().collect()
+pub fn protocol_rules(history: &History) -> Vec<Coverage> {
+    notes!(history, Coverage).flatten().cloned().collect()
 }
 
 /// The search that the run has proposed as the next step.
-pub fn next_search(history: &History) -> Option<steps::NextSearch> {
-    notes::NEXT_SEARCH.last(history)
+pub fn next_search(history: &History) -> Option<NextSearch> {
+    notes!(history, NextSearch).next_back().cloned()
 }
 
 /// Fails if the search of a replicated log has ended too early for a verdict.
@@ -29,30 +31,30 @@ pub fn plans_reached(history: &History) -> Option<Rule> {
 
 /// Fails if the replay of a step file has tested nothing.
 pub fn steps_fit(history: &History) -> Option<Rule> {
-    let reason = notes::MISFIT.last(history)?;
+    let reason = notes!(history, StepsMisfit).next_back()?;
     Some(Rule::new(
         table::STEPS_FIT,
         false,
         format!(
             "the step file does not fit this program: {}",
-            visible(&reason, 400)
+            visible(reason, 400)
         ),
     ))
 }
 
 /// Fails if a step file may have passed by luck.
 pub fn steps_repeated(history: &History) -> Option<Rule> {
-    let reason = notes::UNRELIABLE.last(history)?;
+    let reason = notes!(history, StepsUnreliable).next_back()?;
     Some(Rule::new(
         table::STEPS_REPEATED,
         false,
-        format!("the step file may have passed by luck: {}", visible(&reason, 400)),
+        format!("the step file may have passed by luck: {}", visible(reason, 400)),
     ))
 }
 
 /// Fails if a stepped round had a finding that could be neither confirmed nor explained.
 pub fn findings_confirmed(history: &History) -> Option<Rule> {
-    let doubts = Vec::from_iter(notes::UNCONFIRMED.all(history).map(|doubt| visible(&doubt, 500)));
+    let doubts = Vec::from_iter(notes!(history, UnconfirmedFinding).map(|doubt| visible(doubt, 500)));
     (!doubts.is_empty()).then(|| {
         Rule::of_system(
             Failure::Suspected,
@@ -65,12 +67,12 @@ pub fn findings_confirmed(history: &History) -> Option<Rule> {
 
 /// Why a run had no stepped rounds. The text can quote the tested system: escape it.
 pub fn no_stepped_rounds(history: &History) -> Option<String> {
-    notes::UNSTEPPED.last(history)
+    notes!(history, NoSteppedRounds).next_back().cloned()
 }
 
 fn recorded_stall(history: &History) -> Option<StallNote> {
-    let interim = || notes::INTERIM_FINDINGS.last(history)?.stall;
-    notes::STALL.last(history).or_else(interim)
+    let interim = || notes!(history, InterimFindings).next_back()?.stall.clone();
+    notes!(history, Stall).next_back().cloned().or_else(interim)
 }
 
 /// The stall of a stepped round. If its function never worked in steps, the stall counts only if that function never succeeded.
@@ -100,7 +102,7 @@ pub(crate) fn set_aside(history: &History) -> Vec<SetAside> {
             "in a stepped round, {}, but {reason}",
             stalled(history, stall).value
         );
-        entries.push(SetAside::new(excuse, text).at(&stall.nodes));
+        entries.push(table::set_aside(excuse, text).at(&stall.nodes));
     }
     if let Some(checks) = search_report(history)
         .and_then(|it| it.progress)
@@ -111,17 +113,9 @@ pub(crate) fn set_aside(history: &History) -> Vec<SetAside> {
             "{} of {all} in stepped rounds ended without a result",
             count(checks.undecided)
         );
-        entries.push(SetAside::new(table::UNDECIDED_LIVENESS, text));
+        entries.push(table::set_aside(table::UNDECIDED_LIVENESS, text));
     }
     entries
-}
-
-/// The findings of the search besides the headline. No stall counts if the harness could not send a request.
-pub fn other_findings(history: &History) -> Vec<OtherFinding> {
-    notes::OTHER_FINDING
-        .all(history)
-        .filter(|it| it.symptom.is_none() || !has_stepped_cause(history, &[Cause::NotSent]))
-        .collect()
 }
 
 /// Whether a stall is the system's, and not perhaps the descriptor's. If its function has never succeeded, the clients
@@ -132,7 +126,7 @@ pub fn is_clear_stall(history: &History, stall: &StallNote) -> bool {
         history,
         &[Cause::Unmatched, Cause::Unreadable, Cause::NoConnection],
     );
-    if notes::ConsoleNote::unanswered(history).is_some_and(|it| it.line.is_some()) {
+    if ConsoleNote::unanswered(history).is_some_and(|it| it.line.is_some()) {
         false
     } else if stall.is_of_reads {
         is_understood || successes(history, stall).next().is_some()

@@ -25,18 +25,12 @@ pub struct Rule {
     /// Whether the run passes; true if the rule does not apply.
     pub ok: bool,
     /// Whether the rule applies to the run. One that does not apply is no evidence for the system.
-    #[serde(default = "applies")]
     pub asked: bool,
     /// Measured value, in words.
     pub value: String,
     /// How the system has failed. Absent if the run passes the rule, or the test was only too weak.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
-}
-
-/// Default for documents of early versions, which listed only rules that applied.
-fn applies() -> bool {
-    true
 }
 
 impl Rule {

@@ -5,9 +5,10 @@
 //!
 //! Read next: [`table::EXCUSES`] for the reasons to set evidence aside.
 
-use crate::{Coverage, Failure, Rule, SetAside, crashes, notes, rounds, standstill, table, under_faults};
+use crate::{Coverage, Failure, Rule, SetAside, crashes, rounds, standstill, table, under_faults};
 use checker::{Diagnoses, Model};
 use history::History;
+use history::notes;
 use history::text::{count, visible};
 use std::collections::BTreeMap;
 
@@ -16,7 +17,7 @@ pub const RECURRING: usize = 3;
 
 /// Everything that the check of a history sets aside, doubts first.
 pub fn all(history: &History, model: Model, diagnoses: &Diagnoses, coverage: &Coverage) -> Vec<SetAside> {
-    let mut entries = Vec::from_iter(notes::SET_ASIDE.all(history));
+    let mut entries = Vec::from_iter(notes!(history, SetAside).cloned());
     entries.extend(delayed_read(history, diagnoses));
     entries.extend(coverage.progress.set_aside.iter().cloned());
     entries.extend(under_faults::set_aside(history, coverage));
@@ -47,7 +48,7 @@ fn delayed_read(history: &History, diagnoses: &Diagnoses) -> Option<SetAside> {
         )
     };
     let text = format!("{reason}: {}", violation.sentence.trim_end_matches('.'));
-    Some(SetAside::new(excuse, text).at(operations.filter_map(|it| history.node_name(it))))
+    Some(table::set_aside(excuse, text).at(operations.filter_map(|it| history.node_name(it))))
 }
 
 fn merged(entries: impl IntoIterator<Item = SetAside>) -> Vec<SetAside> {
@@ -112,7 +113,7 @@ mod tests {
     use super::*;
 
     fn doubt(nodes: &[&str], text: &str) -> SetAside {
-        SetAside::new("of a later version", text).at(nodes.iter().copied())
+        table::set_aside("of a later version", text).at(nodes.iter().copied())
     }
 
     #[test]

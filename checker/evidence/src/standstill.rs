@@ -204,7 +204,7 @@ fn examine(history: &History, model: Model) -> (Option<Rule>, Option<SetAside>) 
             None => "too few attempts failed to prove a stall",
         };
         let text = format!("{objects} had no final result, but {reason}");
-        return (None, Some(SetAside::new(table::UNREAD_OBJECT, text)));
+        return (None, Some(table::set_aside(table::UNREAD_OBJECT, text)));
     }
     // If only the primary serves clients, a series of refusals by other nodes does not show that the object
     // stalled.

@@ -1,6 +1,6 @@
 //! The tables of all evidence rules and of all excuses. The rules, `--evidence`, the advice and `harness list checks` take their names from here.
 
-use crate::{Rule, Strictness};
+use crate::{Rule, SetAside, Strictness};
 
 /// What an evidence rule requires.
 #[derive(Clone, Copy, Debug)]
@@ -92,7 +92,7 @@ rules! {
         "with --availability, that share of the operations succeeded";
 }
 
-/// What an observation that was [set aside](crate::set_aside) means for the verdict.
+/// What an observation that was [set aside](mod@crate::set_aside) means for the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Weight {
     /// The observation may be a bug, and must not recur at one node.
@@ -155,6 +155,18 @@ excuses! {
 /// `None` for the excuse of a later version.
 pub fn excuse(name: &str) -> Option<&'static Excuse> {
     EXCUSES.iter().find(|it| it.name == name)
+}
+
+/// One observation that is set aside. `name` is in [`EXCUSES`], and `text` is a clause, which may quote the tested system.
+pub fn set_aside(name: &str, text: impl Into<String>) -> SetAside {
+    SetAside {
+        excuse: name.to_owned(),
+        is_doubt: excuse(name).is_none_or(|it| it.weight == Weight::Doubt),
+        nodes: Vec::new(),
+        subject: String::new(),
+        count: 1,
+        text: text.into(),
+    }
 }
 
 impl Strictness {

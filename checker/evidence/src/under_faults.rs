@@ -105,7 +105,7 @@ pub(crate) fn set_aside(history: &History, coverage: &Coverage) -> Vec<SetAside>
         };
         let (fault, limit) = (noun(&kind.kind), coverage.progress.allowance.describe());
         let text = format!("{clause}, but no {fault} clearly outlasted {limit}");
-        Some(SetAside::new(table::SHORT_FAULT, text).about(&kind.kind))
+        Some(table::set_aside(table::SHORT_FAULT, text).about(&kind.kind))
     };
     findings(&header.nemesis, coverage).filter_map(entry).collect()
 }

@@ -20,7 +20,7 @@ use crate::fields::mapping::{Mapping, map_option};
 use crate::fields::unused::UnusedFields;
 use crate::meaning::readings::Doubts;
 use crate::time::Clock;
-use crate::{Cause, EventType, History, NEVER, Operation, Outcome, Value, functions};
+use crate::{Cause, EventType, History, NEVER, Operation, Outcome, Value, functions, migration};
 use processes::{FREE, Processes, RETIRED, UNSEEN};
 use rustc_hash::FxHashMap;
 pub use subscriptions::Line as SubscriptionLine;
@@ -124,6 +124,8 @@ pub struct Builder {
     has_continued_process: bool,
     /// The event that invokes the first read with Jepsen's mark `final?`.
     pub first_final_read: Option<usize>,
+    /// The notes that only version 1 has.
+    pub former_notes: Vec<migration::FormerNote>,
     /// The events of another tool's nemesis.
     pub nemesis_events: Vec<nemesis::NemesisEvent>,
 }
@@ -210,7 +212,7 @@ impl Builder {
         let mut history = History::default();
         // An operation has two lines of about a hundred bytes. A wrong guess only costs a reallocation.
         history.operations.reserve(size / 200);
-        history.setup.has_own_model = mapping.has_own_model;
+        history.has_own_model = mapping.has_own_model;
         Builder {
             history,
             clock: Clock::with_unit(mapping.time_unit()).with_date_order(mapping.date_order()),
@@ -230,7 +232,7 @@ impl Builder {
     /// Forgets a completed operation. Its index is reused.
     pub fn release(&mut self, index: u32) {
         self.history.errors.remove(&index);
-        self.history.setup.causes.remove(&index);
+        self.history.causes.remove(&index);
         self.history.redelivered.remove(&index);
         self.history.revisions.remove(&index);
         self.released.push(index);
@@ -402,7 +404,7 @@ impl Builder {
             self.history.errors.insert(index, error.into());
         }
         if let Some(cause) = event.cause {
-            self.history.setup.causes.insert(index, cause);
+            self.history.causes.insert(index, cause);
         }
         self.processes.set(process, state_after(event.kind));
         Ok(())
@@ -418,7 +420,6 @@ impl Builder {
         self.history.events += 1;
         let number = number as u32;
         self.history
-            .setup
             .lines
             .push(number, self.row.unwrap_or(number), self.line);
         Ok(number)
@@ -462,6 +463,7 @@ impl Builder {
             ));
         }
         self.history.backwards = self.times.out_of_order;
+        migration::apply(&mut self.history, self.former_notes);
         extra_answers::apply(&mut self.history);
         if let Some(event) = self.first_final_read {
             final_reads::begin_final_phase(&mut self.history, event);

@@ -8,15 +8,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Name and version of the format, as in the header line. Within a version, fields are only added.
-pub const SCHEMA: &str = "harness.history/v1";
+pub const SCHEMA: &str = "harness.history/v2";
 
 /// The first line of a history file that a run wrote. A file without a header is a plain list of events.
-// A new field would break programs that construct a `Header`. The promises, which are on the same line, are
-// therefore in `History::promises`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Header {
-    /// Always [`SCHEMA`] for files of this version.
-    #[schemars(extend("const" = SCHEMA))]
+    /// The format and its version. This version writes `harness.history/v2`.
+    #[schemars(extend("pattern" = "^harness[.]history/v[12]$"))]
     pub schema: String,
     /// Id of the run: UTC start time and seed, such as `20261123T064512Z-8412907`.
     pub run: String,

@@ -157,7 +157,7 @@ fn is_zero(milliseconds: &u64) -> bool {
 }
 
 /// Every kind of [`Fault`], in the order of the documentation. The schedules of existing seeds depend on the
-/// positions. Further kinds have a [`FaultName`](crate::FaultName).
+/// positions.
 pub const KINDS: [&str; 11] = [
     "partition",
     "kill",

@@ -50,7 +50,7 @@ impl Holder {
 /// The holds of one lock, or of all locks if `key` is `None`, in the order of their acquires.
 pub fn holds(history: &History, key: Option<u32>) -> Vec<Hold> {
     let mut holds: Vec<Hold> = Vec::new();
-    let Some(acquire) = history.function("acquire").filter(|_| !history.has_own_model()) else {
+    let Some(acquire) = history.function("acquire").filter(|_| !history.has_own_model) else {
         return holds;
     };
     let (release, end_ns) = (history.function("release"), history.end_ns());

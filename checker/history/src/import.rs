@@ -132,7 +132,7 @@ impl Import {
     fn finish(&self, parsed: Parsed, source: Option<Source>) -> Result<Imported, ReadError> {
         let (mut history, unused) = (parsed.history, parsed.unused);
         let pairs = self.pairs(&history, parsed.has_split_pairs, parsed.is_edn);
-        let pairs = pairs.map_err(|error| history.setup.lines.correct(error))?;
+        let pairs = pairs.map_err(|error| history.lines.correct(error))?;
         let may_have_pairs = pairs == Pairs::Possible;
         let mut candidates = Candidates::new(&unused, parsed.doubts, &history, &self.mapping, may_have_pairs);
         if self.is_for_decree && !parsed.has_records && !self.mapping.is_for_log && source.is_some() {
@@ -150,9 +150,9 @@ impl Import {
                 types::restore_big_integers(&mut history);
             }
             decree::refuse_unclear_function(&history, &self.mapping)
-                .map_err(|error| history.setup.lines.correct(error))?;
+                .map_err(|error| history.lines.correct(error))?;
             let remark = self.adjust(&mut history, pairs);
-            remarks.extend(remark.map_err(|error| history.setup.lines.correct(error))?);
+            remarks.extend(remark.map_err(|error| history.lines.correct(error))?);
             if parsed.has_informal_times {
                 if self.order == Order::Auto && !parsed.has_records {
                     remarks.extend(order::overlap_equal_times(&mut history));
@@ -163,7 +163,7 @@ impl Import {
         }
         Ok(Imported {
             is_log: self.mapping.is_for_log,
-            lines: history.setup.lines.clone(),
+            lines: history.lines.clone(),
             history,
             remarks,
             alternatives,

@@ -9,6 +9,7 @@
 //! - [`subscription`] describes clients that subscribe to changes.
 //! - `event`, `note` and [`fault`] describe the lines of a file; [`Writer`] appends them, and
 //!   [`mod@schema`] has their JSON Schema. `promises` has a system's guarantees for its queues and locks.
+//! - [`search`] has the notes of stepped rounds, and [`migration`] updates the histories of version 1.
 //! - [`timeline`] derives the time spans of faults and phases, and [`holds`] the time spans of locks.
 
 mod builder;
@@ -25,7 +26,9 @@ pub mod import;
 mod independent;
 mod json_text;
 mod meaning;
-mod note;
+pub mod migration;
+pub mod note;
+mod noted;
 mod operation;
 mod order;
 mod origin;
@@ -34,6 +37,7 @@ mod promises;
 mod read;
 pub mod replicas;
 pub mod schema;
+pub mod search;
 pub mod setup;
 mod source_lines;
 pub mod subscription;
@@ -52,7 +56,7 @@ pub use fault::{ClientSet, Fault, Flap, SlowStart};
 pub use fields::mapping::Mapping;
 pub use import::{Alternatives, Imported, Order, Reading, Types};
 pub use independent::Independent;
-pub use note::{ExtensionNote, FaultName, FaultNote, FaultStep, NemesisAction, Note, Phase, StopReason};
+pub use note::{FaultNote, FaultStep, NemesisAction, Note, Phase, StopReason};
 pub use operation::{History, Operation, OutOfOrderEvent, TornTail};
 pub use outcome::{NEVER, Outcome};
 pub use promises::{DeliveryOrder, EventPromise, Promises, Redelivery};

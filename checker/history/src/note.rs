@@ -1,14 +1,21 @@
 //! Notes, the lines of a history that are not operations: faults, phases of the run, changes of the primary,
-//! unexpected exits.
+//! unexpected exits, and the results of the search.
 //!
 //! Notes share the clock and the event numbering with operations. In place of a process number, they have a
 //! name: `nemesis`, `harness` or `cluster`. [`crate::timeline`] turns them into time spans.
 
-pub(crate) mod values;
+mod agreement;
+mod run;
+mod set_aside;
+
+pub use agreement::{Comparison, Disagreement, PatternCount, PrintedLine};
+pub use run::{ConsoleNote, Exception, ExceptionStep, Fallback, LoopbackCall, OperatorNote};
+pub use set_aside::SetAside;
 
 use crate::Fault;
+use crate::exit::ExitRecord;
+use crate::search::{Coverage, FindingGroup, InterimFindings, NextSearch, SearchReport, StallNote};
 use schemars::JsonSchema;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// A part of a run. An operation belongs to the phase of its invocation.
@@ -92,24 +99,47 @@ pub enum StopReason {
     Interrupt,
 }
 
-/// A line of a history that is not an operation's event.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Note {
+/// Defines [`Note`] from a table. Each row has the fields `process` and `f` of a line, and the variant for its `value`.
+macro_rules! note_table {
+    ($($(#[$meta:meta])* $source:literal $name:literal => $variant:ident $content:tt,)+) => {
+        /// A line of a history that is not an operation's event. Its texts can quote the tested system: escape them.
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+        #[serde(tag = "f", content = "value")]
+        pub enum Note {
+            $($(#[$meta])* #[serde(rename = $name)] $variant $content,)+
+        }
+
+        impl Note {
+            /// The source and the name of each kind of note.
+            pub(crate) const KINDS: &[(&str, &str)] = &[$(($source, $name)),+];
+
+            /// The name in place of a process number: `nemesis`, `harness` or `cluster`.
+            pub fn source(&self) -> &'static str {
+                match self {
+                    $(Note::$variant { .. } => $source,)+
+                }
+            }
+        }
+    };
+}
+
+note_table! {
     /// A phase of the run begins.
-    Phase(Phase),
+    "harness" "phase" => Phase(Phase),
     /// The main phase ends early.
-    Stop(StopReason),
-    /// A step of a fault.
-    Fault(FaultNote),
+    "harness" "stop" => Stop(StopReason),
+    /// A step of a fault. In a file, `f` is the kind of the fault.
+    #[schemars(skip)]
+    "nemesis" "fault" => Fault(FaultNote),
     /// A node exited although no fault and no shutdown had stopped it.
-    Exit {
+    "cluster" "exit" => Exit {
         /// Name of the node.
         node: String,
         /// Exit status in words: "exit status 101", "signal 6 (SIGABRT)".
         status: String,
     },
     /// A node wrote something to stdout that is not a message of Maelstrom's protocol.
-    InvalidOutput {
+    "cluster" "invalid-output" => InvalidOutput {
         /// Name of the node.
         node: String,
         /// A description of the first problem, quoting the output.
@@ -117,16 +147,17 @@ pub enum Note {
     },
     /// The set of nodes that claim to be the primary changed. The first such note is recorded when the
     /// harness begins to poll the nodes.
-    Primary {
+    "cluster" "primary" => Primary {
         /// The nodes that claim the role now. There are several while an old primary has not noticed
         /// its successor, and none during an election.
         nodes: Vec<String>,
         /// The node that most recently became primary. It may be down or partitioned. `None` if no node has
-        /// claimed the role yet, and in histories of earlier versions.
+        /// claimed the role yet.
+        #[serde(skip_serializing_if = "Option::is_none")]
         primary: Option<String>,
     },
     /// A node logged a change of the primary: a line matched `log` in the descriptor's `[node.primary]`.
-    PrimaryLog {
+    "cluster" "primary-log" => PrimaryLog {
         /// Name of the node.
         node: String,
         /// The log line, made printable and without its timestamp.
@@ -134,66 +165,73 @@ pub enum Note {
     },
     /// A client ended while it may have held a lock. The client counts as holding no lock after its last
     /// response.
-    ClientEnd {
+    "harness" "client-end" => ClientEnd {
         /// Logical process of the client.
         process: u64,
     },
     /// A client received, or may have received, one more response than it had sent requests. The responses
     /// since `since_ns` may belong to earlier requests, so the client's operations that completed between
     /// then and this note have unknown outcomes.
-    ExtraAnswer {
+    "harness" "extra-answer" => ExtraAnswer {
         /// Number of the client.
         client: u64,
         /// Start of the unreliable responses, in nanoseconds on the run's clock.
+        #[serde(rename = "since")]
         since_ns: u64,
     },
+    /// The last words of a node that exited, or that could not restart.
+    "harness" "exit-record" => ExitRecord(ExitRecord),
+    /// A node printed a stack trace, and went on.
+    "harness" "survived-exception" => Exception(Exception),
+    /// The lines of `[[node.agreement]]` were compared.
+    "harness" "agreement" => Agreement(Comparison),
+    /// A request on the stdin of a node has blocked further requests, or got its late response.
+    "harness" "console" => Console(ConsoleNote),
+    /// A request of `[operator]` has ended.
+    "harness" "operator" => Operator(OperatorNote),
+    /// An observation counts neither for nor against the system.
+    "harness" "set-aside" => SetAside(SetAside),
+    /// The run does without a feature that has failed.
+    "harness" "fallback" => Fallback(Fallback),
+    /// A program called another node at a loopback address.
+    "harness" "loopback-call" => LoopbackCall(LoopbackCall),
+    /// A node did something that works only with namespaces: `n1 uses broadcast or multicast`.
+    "harness" "machine-limit" => MachineLimit(String),
+    /// The failover time that stepped rounds have measured, in nanoseconds.
+    "harness" "measured_failover_ns" => MeasuredFailover(u64),
+    /// Why the run has no stepped rounds.
+    "harness" "no-stepped-rounds" => NoSteppedRounds(String),
+    /// The final reads of this key of a stepped round begin.
+    "harness" "final-reads" => FinalReads(u64),
+    /// What the search of stepped rounds has recognised and reached.
+    "harness" "search" => Search(Box<SearchReport>),
+    /// Rules of the protocol, with the rounds that have exercised them.
+    "harness" "coverage" => Coverage(Vec<Coverage>),
+    /// The further search that would cover most.
+    "harness" "next-search" => NextSearch(NextSearch),
+    /// The steps of the run end in this stall.
+    "harness" "stall" => Stall(StallNote),
+    /// Similar findings of the search. The worst group comes first.
+    "harness" "finding-group" => FindingGroup(FindingGroup),
+    /// The findings so far, in case the search never ends.
+    "harness" "interim-findings" => InterimFindings(InterimFindings),
+    /// A finding of a stepped round could be neither confirmed nor explained.
+    "harness" "unconfirmed-finding" => UnconfirmedFinding(String),
+    /// Why the replay of a step file has tested nothing.
+    "harness" "steps-misfit" => StepsMisfit(String),
+    /// Why a step file may have passed by luck.
+    "harness" "steps-unreliable" => StepsUnreliable(String),
 }
 
-/// A note of a kind that [`Note`] lacks. [`Note`] and [`Fault`] get no further variants, so every new kind of
-/// note is recorded this way, and so is the [`FaultName`] of every new fault.
-///
-/// [`Writer::extension_note`](crate::Writer::extension_note) writes such a note, and
-/// [`History::extension_notes`](crate::History::extension_notes) returns it. Readers of earlier versions skip
-/// the line.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ExtensionNote {
-    /// Nanoseconds on the run's clock.
-    pub time_ns: u64,
-    /// The name of the kind, from the field `f`.
-    pub kind: String,
-    /// The content, as JSON text.
-    pub json: String,
-    /// The line in the file, from 1.
-    pub line: usize,
-}
-
-impl ExtensionNote {
-    /// Parses the content.
-    ///
-    /// # Errors
-    /// When the content is not a `T`.
-    pub fn value<T: DeserializeOwned>(&self) -> Result<T, serde_json::Error> {
-        serde_json::from_str(&self.json)
-    }
-}
-
-/// The name of a fault that [`Fault`] cannot express: the content of an [`ExtensionNote`].
-///
-/// The [`FaultNote`]s of such a fault have the built-in fault with the same effect on the availability of nodes
-/// and links. A reader that ignores the name therefore still knows when the system had a quorum.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct FaultName {
-    /// Number of the fault in the schedule.
-    pub id: u32,
-    /// The kind of the fault, as in `--nemesis`. It may be a built-in kind.
-    pub kind: String,
-    /// The fault in words, without its nodes or links: "CPU limited to 10 %".
-    pub action: String,
-}
-
-impl FaultName {
-    /// The [`ExtensionNote::kind`] of a name.
-    pub const NOTE: &str = "fault-name";
+/// Iterates over the contents of one kind of [`Note`] in a history: `notes!(history, Stall).next_back()`.
+#[macro_export]
+macro_rules! notes {
+    ($history:expr, $variant:ident) => {
+        $history.notes.iter().filter_map(|(_, note)| match note {
+            $crate::Note::$variant(content) => Some(content),
+            _ => None,
+        })
+    };
 }
 
 /// An action of the nemesis in the history of another tool.

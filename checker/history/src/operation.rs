@@ -3,7 +3,7 @@
 //! [`crate::read`] builds it from files. Arguments and results are [`Value`]s, whose text is in
 //! [`History::values`]; names of functions, nodes and objects are indices into tables.
 
-use crate::{Cause, ExtensionNote, Header, Note, Promises, Subscription, Value, Values, WatchEvent};
+use crate::{Cause, Header, Note, Promises, Subscription, Value, Values, WatchEvent};
 use indexmap::IndexSet;
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -99,6 +99,8 @@ pub struct History {
     pub nodes: Vec<String>,
     /// Error texts of `fail` and `info` completions, by operation number.
     pub errors: FxHashMap<u32, Box<str>>,
+    /// Why operations did not succeed, by operation number, where the file records it.
+    pub causes: FxHashMap<u32, Cause>,
     /// Numbers of the operations marked as `redelivered`.
     pub redelivered: FxHashSet<u32>,
     /// The revision that an operation created or saw, by operation number, where the file has one.
@@ -107,6 +109,14 @@ pub struct History {
     pub subscriptions: Vec<Subscription>,
     /// The events of all subscriptions, in the order of their arrival.
     pub watch_events: Vec<WatchEvent>,
+    /// The clients as the file names them, by process, as JSON. A process that has its number from the file needs no entry.
+    pub client_names: FxHashMap<u32, std::sync::Arc<str>>,
+    /// Whether the history is for a model that the user has written, so that the names in [`crate::functions`] have no meaning.
+    pub has_own_model: bool,
+    /// The actions of another tool's nemesis, in the order of their lines.
+    pub nemesis_actions: Vec<crate::NemesisAction>,
+    /// The positions of the events in the file. Only [`Import`](crate::Import) records them.
+    pub lines: crate::SourceLines,
     /// Number of events in the file, including notes but not the header.
     pub events: usize,
     /// The truncated last line, if there was one.
@@ -144,18 +154,12 @@ impl History {
     /// history with [its own model](History::has_own_model) keeps names; others have [`History::client`], or the
     /// process if the requests of the run had that number.
     pub fn recorded_client(&self, operation: &Operation) -> String {
-        let name = self.setup.client_names.get(&operation.process);
-        match name.filter(|_| self.has_own_model()) {
+        let name = self.client_names.get(&operation.process);
+        match name.filter(|_| self.has_own_model) {
             Some(name) => name.to_string(),
             None if self.setup.clients_are_processes => operation.process.to_string(),
             None => self.client(operation).to_string(),
         }
-    }
-
-    /// Whether the history is for a model that the user has written, so that the names in [`crate::functions`]
-    /// have no meaning in it.
-    pub fn has_own_model(&self) -> bool {
-        self.setup.has_own_model
     }
 
     pub(crate) fn client_of(&self, process: u32) -> u64 {
@@ -166,15 +170,10 @@ impl History {
         }
     }
 
-    /// The notes of the kinds that [`Note`] lacks, in the order of their lines.
-    pub fn extension_notes(&self) -> &[ExtensionNote] {
-        &self.setup.extension_notes
-    }
-
     /// Why the operation with this number did not succeed. `None` if the file does not record the cause, as in
-    /// the histories of other tools and of earlier versions.
+    /// the histories of other tools.
     pub fn cause(&self, number: u32) -> Option<Cause> {
-        self.setup.causes.get(&number).copied()
+        self.causes.get(&number).copied()
     }
 
     /// The name of an object as JSON text.
@@ -190,7 +189,7 @@ impl History {
         operation.outcome = Outcome::Info;
         (operation.output, operation.complete) = (Value::NULL, NEVER);
         self.errors.insert(number, reason.into());
-        self.setup.causes.insert(number, Cause::Other);
+        self.causes.insert(number, Cause::Other);
         self.redelivered.remove(&number);
         self.revisions.remove(&number);
     }
@@ -223,8 +222,8 @@ impl History {
     pub(crate) fn renumber_details(&mut self, new: impl Fn(u32) -> Option<u32>) {
         let errors = self.errors.drain();
         self.errors = errors.filter_map(|(old, it)| Some((new(old)?, it))).collect();
-        let causes = self.setup.causes.drain();
-        self.setup.causes = causes.filter_map(|(old, it)| Some((new(old)?, it))).collect();
+        let causes = self.causes.drain();
+        self.causes = causes.filter_map(|(old, it)| Some((new(old)?, it))).collect();
         let revisions = self.revisions.drain();
         self.revisions = revisions.filter_map(|(old, it)| Some((new(old)?, it))).collect();
         self.redelivered = self.redelivered.drain().filter_map(new).collect();

@@ -189,7 +189,6 @@ pub fn sort_by(
         }
     }
     history
-        .setup
         .lines
         .renumber((0..).zip(events.iter().map(|it| it.event)));
     let mut new_indices: Vec<u32> = vec![NEVER; history.operations.len()];

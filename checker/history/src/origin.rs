@@ -3,36 +3,26 @@
 
 use crate::syntax::json;
 use crate::text::visible;
-use crate::{History, NemesisAction, Operation, SourceLines};
+use crate::{History, Operation, SourceLines};
 use std::sync::Arc;
 
 /// Long enough for a UUID.
 const NAME_CHARS_MAX: usize = 40;
 
 impl History {
-    /// The actions of another tool's nemesis, in the order of their lines.
-    pub fn nemesis_actions(&self) -> &[NemesisAction] {
-        &self.setup.nemesis_actions
-    }
-
     /// Replaces the names that the file gives to its clients. Numbers stay.
     pub fn rename_clients(&mut self, mut new_name: impl FnMut(&str) -> String) {
-        for json in self.setup.client_names.values_mut() {
+        for json in self.client_names.values_mut() {
             if let Some(name) = json::string(json).map(|name| new_name(&name)) {
                 *json = serde_json::Value::from(name).to_string().into();
             }
         }
     }
 
-    /// The positions of the events in the file. Only [`Import`](crate::Import) records them.
-    pub fn source_lines(&self) -> &SourceLines {
-        &self.setup.lines
-    }
-
     /// Drops the positions, so that explanations do not refer to the file.
     pub fn forget_source_lines(&mut self) {
-        self.setup.lines = SourceLines::default();
-        for action in &mut self.setup.nemesis_actions {
+        self.lines = SourceLines::default();
+        for action in &mut self.nemesis_actions {
             action.positions = None;
         }
     }
@@ -40,7 +30,7 @@ impl History {
     /// The printable name or number of an operation's client in the file, to follow the word "client". A record
     /// without a client has its position instead: `of line 7`.
     pub fn client_name(&self, operation: &Operation) -> String {
-        let (lines, name) = (&self.setup.lines, self.setup.client_names.get(&operation.process));
+        let (lines, name) = (&self.lines, self.client_names.get(&operation.process));
         match (name.map(|name| &**name), lines.position(operation.invoke)) {
             (Some("null"), Some(position)) => format!("of {} {position}", lines.unit()),
             _ => self.process_name(operation.process),
@@ -49,7 +39,7 @@ impl History {
 
     /// Like [`History::client_name`], for the client that ran a process.
     pub fn process_name(&self, process: u32) -> String {
-        match self.setup.client_names.get(&process).map(|name| &**name) {
+        match self.client_names.get(&process).map(|name| &**name) {
             None | Some("null") => self.client_of(process).to_string(),
             Some(name) => visible(&json::text(name), NAME_CHARS_MAX),
         }
@@ -57,14 +47,14 @@ impl History {
 
     /// Gives a new process the client of a process in the file.
     pub(crate) fn share_client(&mut self, recorded: u32, new: u32) {
-        let name = self.setup.client_names.get(&recorded).cloned();
+        let name = self.client_names.get(&recorded).cloned();
         let name = name.unwrap_or_else(|| self.client_of(recorded).to_string().into());
         self.name_client(new, || name);
     }
 
     /// Remembers the name of a process's client.
     pub(crate) fn name_client(&mut self, process: u32, json: impl FnOnce() -> Arc<str>) {
-        self.setup.client_names.entry(process).or_insert_with(json);
+        self.client_names.entry(process).or_insert_with(json);
     }
 }
 

@@ -3,7 +3,6 @@
 //! Roles and rounds never affect whether a history is legal, only which operations could be expected to
 //! succeed. A run stores its setup in the [header line](crate::Header).
 
-use rustc_hash::FxHashMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -37,22 +36,6 @@ pub struct Setup {
     /// The consistency model that the run tests, such as `sequential`. Absent for linearizability.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub consistency: Option<String>,
-    /// Not part of the header. `History` cannot get further fields, but this type can.
-    #[serde(skip)]
-    pub(crate) extension_notes: Vec<crate::ExtensionNote>,
-    /// Not part of the header either: the causes of errors, by operation number.
-    #[serde(skip)]
-    pub(crate) causes: FxHashMap<u32, crate::Cause>,
-    /// Not part of the header: the clients as the file names them, by process, as JSON. A process that has its
-    /// number from the file needs no entry.
-    #[serde(skip)]
-    pub(crate) client_names: FxHashMap<u32, std::sync::Arc<str>>,
-    #[serde(skip)]
-    pub(crate) has_own_model: bool,
-    #[serde(skip)]
-    pub(crate) nemesis_actions: Vec<crate::NemesisAction>,
-    #[serde(skip)]
-    pub(crate) lines: crate::SourceLines,
 }
 
 /// A group of nodes that run the same program.
@@ -79,16 +62,7 @@ impl Role {
 impl Setup {
     /// Whether all nodes are alike, run from start to end, and promise linearizability.
     pub fn is_default(&self) -> bool {
-        *self
-            == Setup {
-                extension_notes: self.extension_notes.clone(),
-                causes: self.causes.clone(),
-                client_names: self.client_names.clone(),
-                has_own_model: self.has_own_model,
-                nemesis_actions: self.nemesis_actions.clone(),
-                lines: self.lines.clone(),
-                ..Setup::default()
-            }
+        *self == Setup::default()
     }
 
     /// Whether a key belongs to a stepped round.

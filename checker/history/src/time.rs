@@ -372,8 +372,7 @@ impl Clock {
 /// Makes the times of a history with only operations small, and keeps their seconds.
 pub fn count_from_first_minute(history: &mut History) {
     const MINUTE_NS: u64 = 60_000_000_000;
-    if !history.notes.is_empty() || !history.subscriptions.is_empty() || !history.nemesis_actions().is_empty()
-    {
+    if !history.notes.is_empty() || !history.subscriptions.is_empty() || !history.nemesis_actions.is_empty() {
         return;
     }
     let starts_ns = history.operations.iter().map(|it| it.start_ns);

@@ -151,21 +151,20 @@ pub fn phase_start_ns(history: &History, phase: Phase) -> Option<u64> {
     start.map(|(start_ns, _)| *start_ns)
 }
 
-/// The [kind](crate::ExtensionNote::kind) of the note that precedes the final reads of a stepped round. Its content is
-/// the key that is read.
-pub const FINAL_READS_NOTE: &str = "final-reads";
-
 /// The time in nanoseconds from which the reads of an object are final: all faults are over, and the system has
 /// recovered. `u64::MAX` if the run ended before that, and `None` if the history does not mark its final reads.
 pub fn final_reads_ns(history: &History, key: u32) -> Option<u64> {
-    let mut notes = history.extension_notes().iter();
-    let of_round = notes.find(|note| note.kind == FINAL_READS_NOTE && note.json == history.key_name(key));
+    let key = history.keys[key as usize]
+        .as_integer()
+        .and_then(|it| u64::try_from(it).ok());
+    let mut notes = history.notes.iter();
+    let of_round = notes.find(|(_, note)| matches!(note, Note::FinalReads(read) if Some(*read) == key));
     let has_phases = history
         .notes
         .iter()
         .any(|(_, note)| matches!(note, Note::Phase(_)));
     of_round
-        .map(|note| note.time_ns)
+        .map(|(time_ns, _)| *time_ns)
         .or(phase_start_ns(history, Phase::Final))
         .or(has_phases.then_some(u64::MAX))
 }
@@ -249,8 +248,8 @@ pub fn primary_claims(history: &History) -> Vec<PrimaryClaim> {
 /// The number of times that another node became the primary; `None` if the harness did not poll the nodes for
 /// their role.
 ///
-/// Each note names the node that most recently took over. Histories of earlier versions have only the claims;
-/// there, a change counts once the new primary is the only claimant. In both cases, an old primary that wakes
+/// A note may name the node that most recently took over. If it has only the claims,
+/// a change counts once the new primary is the only claimant. In both cases, an old primary that wakes
 /// up and briefly claims the role next to its successor does not count as a change.
 pub fn primary_changes(history: &History) -> Option<usize> {
     let mut changes = None;

@@ -3,7 +3,6 @@
 //! Each line is passed to the operating system as soon as it is recorded. A killed run therefore leaves every
 //! recorded event and at most one truncated line, which [`crate::read`] accepts.
 
-use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
 use crate::{Cause, Event, Header, Note, Promises, Setup, WatchLine};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -50,7 +49,7 @@ pub(crate) struct OperationLine<'a> {
 /// A line that is not an operation's event. `process` is a name in place of a number.
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
-pub(crate) struct NoteLine<'a, V> {
+pub(crate) struct NoteLine<'a, N> {
     /// Number of the line among all events of the file, from 0.
     index: u64,
     /// Nanoseconds since the run's clock started.
@@ -59,6 +58,13 @@ pub(crate) struct NoteLine<'a, V> {
     #[serde(rename = "type")]
     #[schemars(extend("const" = "info"))]
     kind: &'a str,
+    #[serde(flatten)]
+    note: N,
+}
+
+/// A note whose `f` is no fixed name.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Named<'a, V> {
     f: &'a str,
     value: V,
 }
@@ -69,15 +75,7 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// When the line cannot be written.
     pub fn new(out: W, header: &Header) -> io::Result<Self> {
-        Self::with_promises(out, header, Promises::default())
-    }
-
-    /// Starts a history with guarantees that differ from the model's.
-    ///
-    /// # Errors
-    /// When the line cannot be written.
-    pub fn with_promises(out: W, header: &Header, promises: Promises) -> io::Result<Self> {
-        Self::with_setup(out, header, promises, Setup::default())
+        Self::with_setup(out, header, Promises::default(), Setup::default())
     }
 
     /// Starts a history of a run with roles or rounds.
@@ -165,39 +163,17 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// When the line cannot be written.
     pub fn note(&mut self, time: u64, note: &Note) -> io::Result<()> {
-        match note.clone() {
-            Note::Phase(phase) => self.write_note(time, "harness", "phase", phase),
-            Note::Stop(reason) => self.write_note(time, "harness", "stop", reason),
-            Note::Fault(fault) => self.write_note(time, "nemesis", fault.fault.kind(), fault),
-            Note::Exit { node, status } => self.write_note(time, "cluster", "exit", Exit { node, status }),
-            Note::InvalidOutput { node, problem } => {
-                self.write_note(time, "cluster", "invalid-output", InvalidOutput { node, problem })
-            }
-            Note::Primary { nodes, primary } => {
-                self.write_note(time, "cluster", "primary", Primary { nodes, primary })
-            }
-            Note::PrimaryLog { node, line } => {
-                self.write_note(time, "cluster", "primary-log", PrimaryLog { node, line })
-            }
-            Note::ClientEnd { process } => {
-                self.write_note(time, "harness", "client-end", ClientEnd { process })
-            }
-            Note::ExtraAnswer { client, since_ns } => {
-                self.write_note(time, "harness", "extra-answer", ExtraAnswer { client, since_ns })
-            }
+        match note {
+            Note::Fault(value) => self.write_note(
+                time,
+                note.source(),
+                Named {
+                    f: value.fault.kind(),
+                    value,
+                },
+            ),
+            _ => self.write_note(time, note.source(), note),
         }
-    }
-
-    /// Appends an [`ExtensionNote`](crate::ExtensionNote). `time` is in nanoseconds on the run's clock.
-    ///
-    /// # Errors
-    /// When the line cannot be written, or a [`Note`] has this kind.
-    pub fn extension_note(&mut self, time: u64, kind: &str, value: &impl Serialize) -> io::Result<()> {
-        if ["phase", "stop", "client-end", "extra-answer"].contains(&kind) {
-            let problem = format!("`{kind}` is the kind of a built-in note");
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, problem));
-        }
-        self.write_note(time, "harness", kind, value)
     }
 
     /// The underlying writer.
@@ -205,14 +181,13 @@ impl<W: Write> Writer<W> {
         &self.out
     }
 
-    fn write_note(&mut self, time: u64, process: &str, f: &str, value: impl Serialize) -> io::Result<()> {
+    fn write_note(&mut self, time: u64, process: &str, note: impl Serialize) -> io::Result<()> {
         self.write_event(&NoteLine {
             index: self.next_index,
             time,
             process,
             kind: "info",
-            f,
-            value,
+            note,
         })
     }
 

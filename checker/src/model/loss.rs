@@ -111,7 +111,7 @@ pub(crate) fn operations_on(history: &History, key: u32) -> Vec<u32> {
 
 pub(crate) fn is_read_only(history: &History, operation: &Operation) -> bool {
     match history.function_name(operation) {
-        _ if history.has_own_model() => false,
+        _ if history.has_own_model => false,
         name if functions::effect(name) == Some(functions::Effect::Steps) => {
             transaction::steps(&history.values, operation.input).all(|step| step.is_ok_and(|it| it.is_read()))
         }

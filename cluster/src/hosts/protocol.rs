@@ -117,7 +117,6 @@ pub enum DeviceCall {
     /// Must precede the first start.
     CreateClock(ClockScope),
     SetClock(ClockEffect),
-    SetMonotonicRate(u64),
     MeasureClock,
 }
 

@@ -69,9 +69,6 @@ pub trait NodeClock: Debug + Send + Sync {
     /// See [`Clock::set`].
     fn set(&self, effect: ClockEffect) -> Result<u64, Error>;
 
-    /// See [`Clock::set_monotonic_rate`].
-    fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error>;
-
     /// See [`Clock::measure`]. The offset is relative to the clock of the node's machine.
     fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>>;
 
@@ -139,10 +136,6 @@ impl NodeBreakpoint for Breakpoint {
 impl NodeClock for Clock {
     fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
         Clock::set(self, effect)
-    }
-
-    fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error> {
-        Clock::set_monotonic_rate(self, per_mille)
     }
 
     fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>> {

@@ -24,7 +24,6 @@ pub fn check(
 ) -> Result<RunAnalysis> {
     let (mut history, mut remarks, lines) = (imported.history, imported.remarks, imported.lines);
     let info = directory.and_then(RunDir::info);
-    evidence::notes::check(&history).map_err(anyhow::Error::msg)?;
     if let Some(info) = &info {
         info.facts().add_last_phase(&mut history);
         history.forget_source_lines();

@@ -5,6 +5,8 @@ use anyhow::{Context, Result};
 use descriptor::OperatorRequest;
 use evidence::OperatorNote;
 use history::EventType;
+use history::Note;
+use nemesis::Journal;
 use results::text::visible;
 use std::sync::Arc;
 
@@ -31,7 +33,7 @@ pub async fn operate(
         error: (outcome.kind != EventType::Ok)
             .then(|| visible(&protocols::secret::mask(&error), ERROR_CHARS_MAX)),
     };
-    spec.recorder.note_extension(OperatorNote::NOTE, &note);
+    spec.recorder.note(Note::Operator(note.clone()));
     (outcome.kind, note)
 }
 

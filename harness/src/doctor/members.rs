@@ -31,8 +31,6 @@ impl Journal for StepRecorder {
         }
     }
 
-    fn name_fault(&self, _: &history::FaultName) {}
-
     fn operations(&self) -> u64 {
         0
     }

@@ -4,7 +4,6 @@ use super::{Recorder, State};
 use crate::process::mutex::lock;
 use history::{Cause, Event, EventType, Note};
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
 use std::time::Duration;
 
 /// A note has its time in nanoseconds.
@@ -18,9 +17,6 @@ pub enum Line {
         cause: Option<Cause>,
         is_redelivery: bool,
     },
-    /// With its kind.
-    Extension(u64, String, Box<RawValue>),
-    #[serde(skip)]
     Note(u64, Note),
 }
 
@@ -28,7 +24,7 @@ impl Line {
     pub fn time_ns(&self) -> u64 {
         match self {
             Line::Invocation(event) | Line::Completion { event, .. } => event.time,
-            Line::Extension(time_ns, ..) | Line::Note(time_ns, _) => *time_ns,
+            Line::Note(time_ns, _) => *time_ns,
         }
     }
 
@@ -107,9 +103,6 @@ impl Recorder {
                         _ => writer.event(&mut event),
                     }
                 });
-            }
-            Line::Extension(_, kind, value) => {
-                self.write(state, |writer| writer.extension_note(time_ns, &kind, &value))
             }
             Line::Note(_, note) => {
                 if let Some(progress) = &mut state.progress {

@@ -3,14 +3,16 @@
 use crate::client::DecreeResults;
 use crate::recorder::Recorder;
 use cluster::Cluster;
-use evidence::{SetAside, table};
+use evidence::table;
+use history::Note;
+use nemesis::Journal;
 
 /// Says in the summary that a node's exit does not count.
 pub fn note(recorder: &Recorder, node: &str) {
     let text = format!(
         "a node, first {node}, exited with status 0 after its decision, and stayed down for that round"
     );
-    recorder.note_extension(SetAside::NOTE, &SetAside::new(table::FINISHED_NODE, text));
+    recorder.note(Note::SetAside(table::set_aside(table::FINISHED_NODE, text)));
 }
 
 /// Judges the exits of timed rounds. A client may get the decision after a node has exited, so an exit waits for the end of its round.
@@ -36,8 +38,8 @@ impl TimedExits {
                     "{} exited with status 0 in a round whose decision no client got",
                     exit.node
                 );
-                let entry = SetAside::new(table::FINISHED_NODE, text).about("unknown decision");
-                recorder.note_extension(SetAside::NOTE, &entry);
+                let entry = table::set_aside(table::FINISHED_NODE, text).about("unknown decision");
+                recorder.note(Note::SetAside(entry));
             } else {
                 recorder.note_exit(exit);
             }

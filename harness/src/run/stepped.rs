@@ -63,10 +63,7 @@ use results::text::visible;
 use round::Found;
 use search::Hunt;
 use stepper::ClusterStepper;
-use steps::{
-    Coverage, Finding, LogReport, NextSearch, Search, SearchReport, Shortfall, StallNote, Sufficiency, Trace,
-    UNSTEPPED_NOTE,
-};
+use steps::{Coverage, Finding, LogReport, Search, SearchReport, Shortfall, Sufficiency, Trace};
 use tokio::sync::watch;
 
 /// The context of the stepped rounds of a run.
@@ -175,7 +172,7 @@ impl SteppedRounds<'_> {
                 "each start is slow, and writes its files again",
                 remedy,
             );
-            self.spec.recorder.note_extension(Coverage::NOTE, &[gap]);
+            self.spec.recorder.note(Note::Coverage(vec![gap]));
         }
         *clients = stepper.into_clients()?;
         let own = self.cluster.view().and_then(|view| view.meeting_point());
@@ -260,8 +257,8 @@ impl SteppedRounds<'_> {
         if let Some(trace) = &story {
             stored::save_trace(trace, self.plan, self.directory)?;
             ends_run = trace.is_violation || self.plan.config.fail_fast || self.stepping.is_whole_run;
-            if let Some(stall) = StallNote::of(trace, played.is_doubtful) {
-                recorder.note_extension(StallNote::NOTE, &stall);
+            if let Some(stall) = trace.stall_note(played.is_doubtful) {
+                recorder.note(Note::Stall(stall));
                 ends_run &= !played.is_doubtful;
             }
             if let (Some(report), true) = (&mut played.report, trace.is_violation) {
@@ -269,7 +266,7 @@ impl SteppedRounds<'_> {
             }
         }
         if let Some(report) = played.report.as_ref().filter(|report| report.rounds > 0) {
-            recorder.note_extension(SearchReport::NOTE, report);
+            recorder.note(Note::Search(Box::new(report.clone())));
         }
         let is_fruitless = played
             .report
@@ -282,11 +279,11 @@ impl SteppedRounds<'_> {
             let stores_state =
                 (0..self.plan.nodes.len()).any(|node| self.cluster.node_files().stores_state(node));
             stepping::restrict_additions(self.plan, self.stepping, stores_state, &mut rules);
-            recorder.note_extension(Coverage::NOTE, &rules);
+            recorder.note(Note::Coverage(rules.clone()));
             if played.obstacle.is_none()
-                && let Some(next) = NextSearch::after(&search.report(), played.elapsed, &rules)
+                && let Some(next) = steps::next_search(&search.report(), played.elapsed, &rules)
             {
-                recorder.note_extension(NextSearch::NOTE, &next);
+                recorder.note(Note::NextSearch(next));
             }
         }
         self.print_notes(story.as_ref());
@@ -294,7 +291,9 @@ impl SteppedRounds<'_> {
         if let (Some(obstacle), false) = (played.obstacle, ends_run) {
             self.give_up(&obstacle.to_string(), played.has_begun)?;
         } else if played.report.is_some() && !played.has_begun {
-            recorder.note_extension(UNSTEPPED_NOTE, &"the search ended before the nodes were ready");
+            recorder.note(Note::NoSteppedRounds(
+                "the search ended before the nodes were ready".to_owned(),
+            ));
         }
         Ok(SteppedResult {
             ends_run,
@@ -338,16 +337,19 @@ pub fn fall_back(recorder: &Recorder, obstacle: &str, has_begun: bool) {
     let gap = format!("the nodes cannot be stepped: {reason}");
     if has_begun {
         let rest = Coverage::untested("further orders of messages", &gap, "try `harness doctor`");
-        recorder.note_extension(Coverage::NOTE, &[rest]);
+        recorder.note(Note::Coverage(vec![rest]));
     } else {
-        recorder.note_extension(UNSTEPPED_NOTE, &gap);
+        recorder.note(Note::NoSteppedRounds(gap));
     }
     let lacks = if has_begun {
         "fewer stepped rounds than planned"
     } else {
         "no stepped rounds"
     };
-    recorder.note_extension(Fallback::NOTE, &Fallback::new(lacks, None));
+    recorder.note(Note::Fallback(Fallback {
+        lacks: lacks.to_owned(),
+        cause: None,
+    }));
     log::println(&format!(
         "note: the run continues with timed faults, because the nodes cannot be stepped: {reason}"
     ));

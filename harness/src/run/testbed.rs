@@ -31,8 +31,6 @@ use crate::ui::progress::Progress;
 use anyhow::{Context, Result};
 use cluster::network::Capture;
 use cluster::{Cluster, NodeState, Site};
-use evidence::agreement::Comparison;
-use evidence::exceptions::Exception;
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
 use loopback::LoopbackMonitor;
@@ -110,7 +108,7 @@ impl Testbed {
         let recorder = Arc::new(recorder);
         recorder.enter(Phase::SetUp);
         if let Some(unstepped) = &plan.unstepped {
-            recorder.note_extension(steps::UNSTEPPED_NOTE, &unstepped.reason());
+            recorder.note(Note::NoSteppedRounds(unstepped.reason()));
         }
         let mut progress = start_display(options, plan, header);
         log::set_console(progress.console());
@@ -352,14 +350,13 @@ impl Testbed {
             self.recorder.note(Note::InvalidOutput { node, problem });
         }
         if let Some(monitor) = &self.agreement {
-            self.recorder
-                .note_extension(Comparison::NOTE, &monitor.take(&self.cluster));
+            self.recorder.note(Note::Agreement(monitor.take(&self.cluster)));
         }
         for exception in self.exceptions.iter().flat_map(|monitor| monitor.take()) {
-            self.recorder.note_extension(Exception::NOTE, &exception);
+            self.recorder.note(Note::Exception(exception));
         }
         if let Some(limit) = self.cluster.limit() {
-            self.recorder.note_extension(evidence::MACHINE_LIMIT_NOTE, &limit);
+            self.recorder.note(Note::MachineLimit(limit));
         }
         // Without this phase, the history would look as if the final operations had been cut off.
         self.recorder.enter(Phase::TearDown);

@@ -1,7 +1,6 @@
 //! Clock faults.
 
 use super::Task;
-use cluster::NodeClock;
 use history::fault::ClockEffect;
 use history::{Fault, FaultStep};
 use std::sync::Arc;
@@ -19,14 +18,12 @@ impl Task {
         end: Instant,
     ) {
         let cluster = Arc::clone(&self.cluster);
-        let is_monotonic = self.planned.monotonic;
-        let set = |clock: &dyn NodeClock| match effect {
-            ClockEffect::Rate { per_mille } if is_monotonic => clock.set_monotonic_rate(per_mille),
-            _ => clock.set(effect),
-        };
         let mut clocks = Vec::new();
         for node in nodes {
-            match cluster.clock(node).and_then(|clock| set(clock).map(|_| clock)) {
+            match cluster
+                .clock(node)
+                .and_then(|clock| clock.set(effect).map(|_| clock))
+            {
                 Ok(clock) => clocks.push((node, clock)),
                 Err(error) => {
                     for (_, clock) in clocks {
@@ -37,6 +34,7 @@ impl Task {
                 }
             }
         }
+        let is_monotonic = matches!(effect, ClockEffect::MonotonicRate { .. });
         let note = is_monotonic.then(|| "the monotonic clock has the same rate".to_owned());
         self.step(FaultStep::Installed, fault, None, note);
         self.stopped_before(end).await;

@@ -121,7 +121,7 @@ impl Task {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use history::{FaultName, Note};
+    use history::Note;
     use std::sync::atomic::{AtomicUsize, Ordering};
 
     /// A system that serves after it has been asked this many times.
@@ -129,7 +129,6 @@ mod tests {
 
     impl Journal for Slow {
         fn note(&self, _: Note) {}
-        fn name_fault(&self, _: &FaultName) {}
         fn operations(&self) -> u64 {
             0
         }

@@ -8,7 +8,7 @@ use history::Fault;
 use history::fault::ClockEffect;
 use rand::{Rng, RngExt};
 
-/// The form whose faults have [`crate::PlannedFault::monotonic`].
+/// The form that also changes the monotonic clock.
 pub const MONOTONIC_RATE: &str = "monotonic-rate";
 
 /// Every form, in documentation order.
@@ -30,21 +30,30 @@ pub const FORMS: &[Form] = &[
             draw(ClockEffect::Strobe { ms, period_ms }, nodes, rng)
         },
     ),
-    Form::new("rate", "runs the clock at 0.25 to 4 times its rate", draw_rate),
+    Form::new(
+        "rate",
+        "runs the clock at 0.25 to 4 times its rate",
+        |nodes, rng| {
+            let per_mille = draw_rate(rng);
+            draw(ClockEffect::Rate { per_mille }, nodes, rng)
+        },
+    ),
     Form::new(
         MONOTONIC_RATE,
         "like rate, but also for the monotonic clock and for timeouts",
-        draw_rate,
+        |nodes, rng| {
+            let per_mille = draw_rate(rng);
+            draw(ClockEffect::MonotonicRate { per_mille }, nodes, rng)
+        },
     )
     .by_name(),
 ];
 
-fn draw_rate(nodes: &[String], rng: &mut impl Rng) -> Fault {
-    let per_mille = match sign(rng) {
+fn draw_rate(rng: &mut impl Rng) -> u64 {
+    match sign(rng) {
         1 => log_uniform(rng, (1_050.0, 4_000.0)),
         _ => log_uniform(rng, (250.0, 950.0)),
-    };
-    draw(ClockEffect::Rate { per_mille }, nodes, rng)
+    }
 }
 
 fn sign(rng: &mut impl Rng) -> i64 {
@@ -60,13 +69,13 @@ fn draw(effect: ClockEffect, nodes: &[String], rng: &mut impl Rng) -> Fault {
 /// The maximum clock offset: one year.
 const CLOCK_MS_MAX: i64 = 366 * 24 * 3600 * 1000;
 
-/// Validates a fault that has `monotonic` in a handwritten schedule.
-pub fn check_monotonic(fault: &Fault) -> Result<(), Error> {
+/// Applies the key `monotonic` of a schedule to its fault.
+pub fn include_monotonic(fault: &mut Fault) -> Result<(), Error> {
     match fault {
-        Fault::Clock {
-            effect: ClockEffect::Rate { .. },
-            ..
-        } => Ok(()),
+        Fault::Clock { effect, .. } if let ClockEffect::Rate { per_mille } = *effect => {
+            *effect = ClockEffect::MonotonicRate { per_mille };
+            Ok(())
+        }
         _ => Err(invalid!(
             "`monotonic` is only for the clock effect `rate`, because a monotonic clock never jumps; remove it"
         )),
@@ -81,6 +90,8 @@ pub fn check(effect: ClockEffect) -> Result<(), Error> {
             check_range("period_ms", period_ms, 1, 3_600_000)?;
             check_range("ms", ms, -CLOCK_MS_MAX, CLOCK_MS_MAX)
         }
-        ClockEffect::Rate { per_mille } => check_range("per_mille", per_mille, 250, 4_000),
+        ClockEffect::Rate { per_mille } | ClockEffect::MonotonicRate { per_mille } => {
+            check_range("per_mille", per_mille, 250, 4_000)
+        }
     }
 }

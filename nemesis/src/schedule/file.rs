@@ -86,6 +86,9 @@ impl Schedule {
             if !ids.insert(id) {
                 return Err(fault_error(invalid!("another fault has this id")));
             }
+            if std::mem::take(&mut fault.monotonic) {
+                crate::package::clock::include_monotonic(&mut fault.fault).map_err(fault_error)?;
+            }
             check(&fault, nodes, &names).map_err(fault_error)?;
             faults.push(fault);
         }
@@ -111,7 +114,7 @@ impl Schedule {
 
     /// The fault kinds in this schedule, in documentation order.
     pub fn kinds(&self) -> Vec<&'static str> {
-        let has = |kind: &&'static str| self.faults.iter().any(|planned| planned.kind() == *kind);
+        let has = |kind: &&'static str| self.faults.iter().any(|planned| planned.fault.kind() == *kind);
         crate::package::KINDS
             .iter()
             .map(|kind| kind.name)

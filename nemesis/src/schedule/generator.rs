@@ -395,10 +395,7 @@ fn from_forms(forms: &[Form], kind: &str, request: &Request<'_>) -> Vec<PlannedF
             (_, true) => (2.0, 6.0),
         };
         let duration_ms = scaled(rng, interval_ms, min, max);
-        let planned = PlannedFault {
-            monotonic: form.name == crate::package::clock::MONOTONIC_RATE,
-            ..(form.draw)(request.nodes, rng).into()
-        };
+        let planned = PlannedFault::from((form.draw)(request.nodes, rng));
         (duration_ms.max(SHORTEST_MS), planned)
     })
 }

@@ -123,7 +123,7 @@ mod tests {
                 );
                 assert_ne!(first.fault.stopped(), ["n1"]);
                 for kind in nemesis.split(',') {
-                    assert!(faults.iter().any(|it| it.kind() == kind), "{kind} {seed}");
+                    assert!(faults.iter().any(|it| it.fault.kind() == kind), "{kind} {seed}");
                 }
             }
         }

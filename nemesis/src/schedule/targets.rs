@@ -23,7 +23,7 @@ impl Schedule {
                 ..request.clone()
             })?
             .faults;
-            faults.retain(|planned| has_kind(planned.kind()));
+            faults.retain(|planned| has_kind(planned.fault.kind()));
             Ok::<_, Error>(faults)
         };
         let mut faults = part(request, &|kind| targets.iter().all(|(other, _)| *other != kind))?;

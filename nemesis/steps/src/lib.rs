@@ -30,16 +30,19 @@ mod trace;
 pub use baseline::observe_baseline;
 pub use explanation::{examine, explain};
 pub use fill::fill;
-pub use group::{Circumstance, Example, FindingGroup, Signature, StepKind, Variety};
+pub use group::Variety;
 pub use handshake::is_bare_handshake;
+pub use history::search::{Circumstance, Example, FindingGroup, Signature, StepKind};
 pub use recovery::Recovery;
 pub use reigns::{Certainty, Reign, reigns};
-pub use replay::{Difference, MISFIT_NOTE, Replayed, UNRELIABLE_NOTE, replay, replay_with_longer_waits};
+pub use replay::{Difference, Replayed, replay, replay_with_longer_waits};
 pub use saves::{Save, Saver, Saves, SeenCall};
 pub use search::{
     Addition, Coverage, Depth, Gap, NextSearch, PartyMove, RuleRounds, RuleTotals, Sequence, Sufficiency,
 };
-pub use search::{Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude};
+pub use search::{
+    Fork, LogReport, ProgressReport, Protocol, Search, SearchReport, Shortfall, conclude, next_search,
+};
 pub use shrink::{
     Clusters, FewerSteps, TrialResult, anomalies, repeat, repeat_quickly, shrink, shrink_and_report,
     test_anomalies,
@@ -52,13 +55,8 @@ pub use trace::{
 };
 pub use trace::{
     Attempt, Conditions, Disagreement, Exit, Finding, Lag, LivenessCheck, MemberStep, OperatorCall,
-    OtherFinding, PrintedLine, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence, WholeTrace,
+    PrintedLine, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence,
 };
 pub use trace::{Baseline, Election, Exchange, Explanation, Phase};
 pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};
 pub use trace::{OpenWait, Timing};
-
-/// The kind of the note in a history that describes a finding whose doubt has remained.
-pub const UNCONFIRMED_NOTE: &str = "unconfirmed-finding";
-/// The kind of the note in a history that says why the run has no stepped rounds.
-pub const UNSTEPPED_NOTE: &str = "no-stepped-rounds";

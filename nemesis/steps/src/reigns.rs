@@ -297,7 +297,7 @@ mod tests {
             }
         }
         step(
-            json!({"do": "call", "node": 0}),
+            json!({"do": "call", "node": 0, "operation": crate::Operation::default()}),
             0,
             "Append term=1 entries=[write]",
             ALL,

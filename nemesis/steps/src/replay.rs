@@ -12,7 +12,6 @@ mod matching;
 mod waits;
 
 pub use difference::Difference;
-pub use fit::{MISFIT_NOTE, UNRELIABLE_NOTE};
 
 use crate::liveness::{self, KnownSymptoms, Rigour, Service};
 use crate::step_file::{Pattern, StepFile, Task};

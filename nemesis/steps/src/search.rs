@@ -14,13 +14,13 @@ mod merge;
 mod next;
 mod report;
 mod saves;
-mod sufficiency;
 
 pub use coverage::{Addition, Coverage, Depth, Gap, RuleRounds};
+pub use history::search::{
+    LogReport, NextSearch, ProgressReport, Protocol, RuleTotals, SearchReport, Shortfall, Sufficiency,
+};
 pub use log::{PartyMove, Sequence};
-pub use next::NextSearch;
-pub use report::{LogReport, ProgressReport, Protocol, RuleTotals, SearchReport};
-pub use sufficiency::{Shortfall, Sufficiency};
+pub use next::next_search;
 
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -202,7 +202,7 @@ impl Search {
         }
         self.majorities.served_rounds += usize::from(self.majorities.report.passed > passed);
         self.copies.count(stepper.trace());
-        self.report.count(stepper.trace());
+        report::count_round(&mut self.report, stepper.trace());
         self.majorities.learn_from(stepper, options);
         played
     }

@@ -20,7 +20,7 @@ use crate::liveness::has_same_symptoms;
 use crate::replay::{replay, replay_changed};
 use crate::step_file::StepFile;
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::{Action, Crash, Trace, WholeTrace};
+use crate::trace::{Action, Crash, Trace};
 use cuts::{Cut, Kind};
 use odds::Odds;
 
@@ -34,13 +34,13 @@ const FALLBACKS_MAX: usize = 3;
 /// A round without some of its steps. It is plain data, so that any cluster can play it.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct FewerSteps {
-    original: WholeTrace,
+    original: Trace,
     /// Without cuts, the round only has to repeat its finding.
     cuts: Vec<Cut>,
 }
 
 /// The round, and for each of its steps the index in the original. `None` if the round has not repeated the finding.
-pub type TrialResult = Result<Option<(WholeTrace, Vec<usize>)>, Stopped>;
+pub type TrialResult = Result<Option<(Trace, Vec<usize>)>, Stopped>;
 
 /// One or more clusters of the same system. A [`Stepper`] is one cluster.
 pub trait Clusters {
@@ -64,7 +64,7 @@ impl<S: Stepper> Clusters for S {
 impl FewerSteps {
     /// Begins a round and plays it.
     pub fn play(&self, stepper: &mut impl Stepper) -> TrialResult {
-        let WholeTrace(original) = &self.original;
+        let original = &self.original;
         let origins = if original.has_keys() && !self.cuts.is_empty() {
             cut_round::play(original, &self.cuts, stepper)?
         } else {
@@ -78,7 +78,7 @@ impl FewerSteps {
                 || size(trace) < size(original)
                     && trace.lead_up() <= original.lead_up()
                     && has_same_symptoms(trace, original));
-        Ok(is_success.then(|| (WholeTrace(trace.clone()), origins)))
+        Ok(is_success.then(|| (trace.clone(), origins)))
     }
 }
 
@@ -108,13 +108,13 @@ pub fn shrink_and_report(trace: &Trace, clusters: &mut impl Clusters, report: im
             return confirm(best, larger, clusters);
         }
         let trials = tries.iter().map(|cuts| FewerSteps {
-            original: WholeTrace(best.clone()),
+            original: best.clone(),
             cuts: cuts.clone(),
         });
         let results = clusters.play(trials.collect());
         let has_stopped = results.iter().any(Result::is_err);
-        if let Some((_, (smaller, origins))) = odds.select(&tries, results, |(round, _)| size(&round.0)) {
-            larger.push(std::mem::replace(&mut best, smaller.0));
+        if let Some((_, (smaller, origins))) = odds.select(&tries, results, |(round, _)| size(round)) {
+            larger.push(std::mem::replace(&mut best, smaller));
             report(&best);
             odds.record_success(origins.into_iter());
         }
@@ -146,7 +146,7 @@ fn confirm(best: Trace, larger: Vec<Trace>, clusters: &mut impl Clusters) -> Tra
     'candidates: for candidate in std::iter::once(&best).chain(larger.iter().rev().take(FALLBACKS_MAX)) {
         for batch in [(); CONFIRMATIONS].chunks(clusters.count()) {
             let trials = batch.iter().map(|()| FewerSteps {
-                original: WholeTrace(candidate.clone()),
+                original: candidate.clone(),
                 cuts: Vec::new(),
             });
             for result in clusters.play(trials.collect()) {

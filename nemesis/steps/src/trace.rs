@@ -9,7 +9,6 @@ mod message;
 mod operator;
 mod repetition;
 mod saves;
-mod stored;
 mod timing;
 mod vote;
 
@@ -21,9 +20,10 @@ use serde::{Deserialize, Serialize};
 pub use action::{Action, Crash};
 pub(crate) use action::{Subject, WRITES_PER_KEY};
 pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
-pub use disagreement::{Disagreement, PrintedLine};
 pub use explanation::{Baseline, Election, Exchange, Explanation, Phase};
-pub use finding::{Exit, Finding, Lag, LivenessCheck, OtherFinding, StallNote, Symptom, WholeTrace};
+pub use finding::{Exit, LivenessCheck};
+pub use history::note::{Disagreement, PrintedLine};
+pub use history::search::{Finding, Lag, StallNote, Symptom};
 pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub(crate) use repetition::JITTER_MS;
@@ -35,8 +35,6 @@ pub use vote::{Vote, VoteEvidence};
 
 /// The record of one stepped round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(remote = "Self")]
-#[schemars(rename = "Trace")]
 pub struct Trace {
     /// The names of the nodes. Other fields refer to a node by its index in this list.
     pub nodes: Vec<String>,
@@ -51,7 +49,7 @@ pub struct Trace {
     /// Whether a proposal is no request, but only waits for the decision of its node.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub proposals_only_wait: bool,
-    /// The seed of the nodes' random bytes. `None` in the records of older versions.
+    /// The seed of the nodes' random bytes. `None` if it is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
     /// What else a replay has to repeat.
@@ -148,8 +146,6 @@ pub struct Anomaly {
 
 /// One step. It ends when all nodes are idle.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(from = "stored::StoredStep", into = "stored::StoredStep")]
-#[schemars(with = "stored::StoredStep")]
 pub struct Step {
     /// What the harness did.
     pub action: Action,

@@ -18,7 +18,6 @@ pub mod suggestion;
 #[cfg(test)]
 mod tests;
 
-pub(super) use causes::cause_of;
 pub use options::Flag;
 
 use super::{Checked, Ground, Results};

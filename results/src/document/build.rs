@@ -218,7 +218,7 @@ impl Results {
         main_s: f64,
         crashes: &[Crash],
     ) -> Results {
-        let fault_row = |span| FaultRow::new(history, span, &coverage.names);
+        let fault_row = |span| FaultRow::new(history, span);
         Results {
             schema: SCHEMA.to_owned(),
             run: info.map(run_row),
@@ -230,7 +230,6 @@ impl Results {
             reads_may_lag: history.setup.reads_may_lag,
             protocol_rules: evidence::protocol_rules(history),
             next_search: evidence::next_search(history),
-            other_findings: evidence::other_findings(history),
             search: evidence::search_report(history),
             phases: phase_rows(history),
             ops: operations(history, coverage, main_s),

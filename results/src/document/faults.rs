@@ -1,7 +1,6 @@
 //! The faults of a run, with their times and observed effects.
 
 use crate::text::{self, seconds, visible};
-use evidence::coverage::FaultNames;
 use history::timeline::FaultSpan;
 use history::{Fault, History};
 use schemars::JsonSchema;
@@ -45,17 +44,17 @@ pub struct FaultRow {
 }
 
 impl FaultRow {
-    pub(super) fn new(history: &History, span: &FaultSpan, names: &FaultNames) -> FaultRow {
+    pub(super) fn new(history: &History, span: &FaultSpan) -> FaultRow {
         let (shape, sides) = match &span.fault {
             Fault::Partition { shape, sides, .. } => (Some(shape.clone()), Some(sides.clone())),
             _ => (None, None),
         };
         let end_ns = span.active_ns(u64::MAX).map(|(_, end_ns)| end_ns);
-        let built_in = [text::fault::beginning, text::fault::ending].map(|words| words(&span.fault));
-        let (beginning, ending) = names.turns(span).unwrap_or(built_in.into());
+        let [beginning, ending] =
+            [text::fault::beginning, text::fault::ending].map(|words| words(&span.fault));
         FaultRow {
             id: span.id,
-            kind: names.kind(span).to_owned(),
+            kind: span.fault.kind().to_owned(),
             beginning,
             ending,
             power: matches!(span.fault, Fault::Kill { power: true, .. }),

@@ -2,7 +2,7 @@
 
 use super::{Failure, Finding, FindingKind, Outcome, Results};
 use crate::text::line;
-use evidence::{MACHINE_LIMIT_NOTE, SetAside};
+use evidence::{SetAside, table};
 
 /// The most entries of what was set aside in a summary or a report.
 const SET_ASIDE_MAX: usize = 8;
@@ -43,7 +43,7 @@ impl Results {
 
     /// Whether the harness may have caused the findings, because the machine has no namespaces.
     pub(super) fn has_machine_limit(&self) -> bool {
-        self.conclusion.has_failed(MACHINE_LIMIT_NOTE)
+        self.conclusion.has_failed(table::MACHINE_LIMIT)
     }
 
     /// The first finding, if the run has its steps.

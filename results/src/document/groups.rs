@@ -6,8 +6,9 @@ use super::{Checked, FindingKind, Results, crash_signature};
 use crate::redaction::Redaction;
 use crate::story;
 use crate::text::{capitalized, count, counted, line, listed, visible};
-use evidence::{TRACE_FILE, agreement, crashes, stall_phrase};
+use evidence::{TRACE_FILE, agreement, crashes};
 use history::exit::{ExitRecord, NodeExit};
+use history::search::stall_phrase;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use steps::{Circumstance, FindingGroup, Signature, StepKind, Trace};
@@ -130,6 +131,26 @@ impl Results {
             [only] if only.group.count == 1 && self.stepped_finding().is_some() => &[],
             groups => groups,
         }
+    }
+
+    /// Says which findings the search has left out, because it had too many groups.
+    pub(crate) fn group_limit_sentences(&self) -> Vec<String> {
+        let mut sentences = Vec::new();
+        let Some(search) = &self.search else {
+            return sentences;
+        };
+        if search.has_too_many_stalls {
+            let limit =
+                "After so many stalls, the search stopped looking for more. Fix these, and run it again.";
+            sentences.push(limit.to_owned());
+        }
+        if search.ungrouped_findings > 0 {
+            sentences.push(format!(
+                "After so many groups, the search kept no steps for {}. Fix these, and run it again.",
+                counted(search.ungrouped_findings, "further finding")
+            ));
+        }
+        sentences
     }
 
     /// `2 groups of similar findings`

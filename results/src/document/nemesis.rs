@@ -29,14 +29,14 @@ impl NemesisRow {
             text: action.text.clone(),
             at_s: has_times.then(|| seconds(action.start_ns)),
             position: action.positions.map(|[invoke, complete]| PositionRow {
-                unit: history.source_lines().unit().to_owned(),
+                unit: history.lines.unit().to_owned(),
                 invoke,
                 complete: (complete != invoke).then_some(complete),
             }),
             faults: action.faults.clone(),
             changes_no_fault: action.faults.is_empty() && action.unknown_until_ns.is_none(),
         };
-        history.nemesis_actions().iter().map(row).collect()
+        history.nemesis_actions.iter().map(row).collect()
     }
 
     /// `1.000 s, lines 1, 2`

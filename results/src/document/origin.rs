@@ -23,7 +23,7 @@ impl PositionRow {
     }
 
     pub(crate) fn new(history: &History, operation: &Operation) -> Option<PositionRow> {
-        let lines = history.source_lines();
+        let lines = &history.lines;
         let invoke = lines.position(operation.invoke)?;
         Some(PositionRow {
             unit: lines.unit().to_owned(),

@@ -8,7 +8,7 @@ use checker::{Analysis, Capability, Violation};
 use evidence::conclusion::is_root_cause;
 use evidence::coverage::Coverage;
 use evidence::table::CHECKER_FINISHED;
-use evidence::{Crash, Failure, MACHINE_LIMIT_NOTE, Rule, crashes, table};
+use evidence::{Crash, Failure, Rule, crashes, table};
 use history::History;
 use history::functions::{self, Effect};
 use schemars::JsonSchema;
@@ -177,7 +177,7 @@ fn of_machine_limit(results: &Results) -> ReasonGiven {
         .into_iter()
         .chain([remedy.to_owned()]);
     let sentence = results.conclusion.weaknesses[0].sentence();
-    ReasonGiven::new("evidence", MACHINE_LIMIT_NOTE, &sentence, detail.collect())
+    ReasonGiven::new("evidence", table::MACHINE_LIMIT, &sentence, detail.collect())
 }
 
 /// If a node has stayed down, moves the rule that says so before the rules whose failure that explains.
@@ -291,7 +291,7 @@ fn unhealed_sentence(history: &History, coverage: &Coverage) -> Option<String> {
     if !cause.is_empty() {
         cause.insert_str(0, "; it printed: ");
     }
-    let mut fault = coverage.names.describe(span, history::text::fault);
+    let mut fault = history::text::fault(&span.fault);
     if let Some(initial) = fault.get_mut(..1) {
         initial.make_ascii_uppercase();
     }

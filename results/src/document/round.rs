@@ -38,8 +38,8 @@ impl Round {
         model: checker::Model,
         settings: &Settings,
     ) -> Option<Round> {
-        // Only a model of the user tells clients apart, and older traces do not record them.
-        let lacks_clients = run.has_own_model() && calls(trace).all(|call| call.process.is_none());
+        // Only a model of the user tells clients apart, and a trace may lack them.
+        let lacks_clients = run.has_own_model && calls(trace).all(|call| call.process.is_none());
         if lacks_clients {
             return None;
         }
@@ -163,7 +163,7 @@ mod tests {
             "nodes": ["n1"], "clients": 9, "nemesis": [], "client_timeout_ns": 1, "started_at": "t",
         });
         let run = history::read_bytes(format!("{header}\n").as_bytes()).unwrap();
-        let step = json!({"action": {"do": "call", "node": 0}, "elapsed_ms": 10, "log": []});
+        let step = json!({"action": {"do": "call", "node": 0, "operation": steps::Operation::default()}, "elapsed_ms": 10, "log": []});
         let trace = json!({
             "nodes": ["n1"], "key": 0, "steps": vec![step; 6], "messages": [], "calls": calls, "values": values,
             "is_violation": true,

@@ -17,6 +17,8 @@ use steps::{Finding, Trace};
 
 /// The file in a run's directory with the steps of a stepped round, in the form that `--schedule` executes.
 pub const STEPS_FILE: &str = "steps.json";
+/// The format identifier of a file with a trace.
+pub const TRACE_SCHEMA: &str = "harness.trace/v2";
 
 const FILE_MIB_MAX: u64 = 32;
 /// Longer messages and log lines are cut. `trace.json` has the whole texts.
@@ -254,7 +256,7 @@ pub(super) fn read_trace(directory: &Path, file: &str) -> Result<Option<Trace>, 
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         bytes => bytes.map_err(|error| error.to_string())?,
     };
-    let trace = serde_json::from_slice(&bytes).map_err(|error| error.to_string())?;
+    let trace = super::migration::trace(&bytes).map_err(|error| error.to_string())?;
     story::check(&trace)?;
     Ok(Some(trace))
 }

@@ -308,7 +308,7 @@ fn suggestions(
     let has_timed_out = |index: &u32| {
         let operation = &history.operations[*index as usize];
         operation.outcome == history::Outcome::Info
-            && super::advice::cause_of(history, *index) == history::Cause::TimedOut
+            && evidence::misses::cause(history, *index) == history::Cause::TimedOut
     };
     if undecided
         .iter()

@@ -2,7 +2,7 @@
 
 use super::{REDACTED, Redaction};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use steps::{Disagreement, Outcome, Trace};
+use steps::{Action, Disagreement, Outcome, Trace};
 
 impl Redaction {
     /// Also redacts the quoted strings whose match a story would decode.
@@ -68,6 +68,10 @@ impl Redaction {
             .explanation
             .iter_mut()
             .for_each(|it| self.text(&mut it.text));
+        trace
+            .exit
+            .iter_mut()
+            .for_each(|exit| self.text(&mut exit.signature));
         trace.comparison.iter_mut().for_each(|text| self.text(text));
         trace.headline.iter_mut().for_each(|text| self.text(text));
         for call in &mut trace.calls {
@@ -76,6 +80,10 @@ impl Redaction {
                 self.json(value);
             }
         }
-        trace.restore_actions();
+        for step in &mut trace.steps {
+            if let Action::Call { operation, .. } = &mut step.action {
+                self.json(&mut operation.argument);
+            }
+        }
     }
 }

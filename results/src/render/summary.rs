@@ -335,6 +335,6 @@ pub fn notes(results: &Results) -> Block<'_> {
     }
     let remarks = results.remarks.iter().map(|remark| line(remark));
     let notes = notes.iter().map(|note| visible(note, usize::MAX));
-    let others = results.other_finding_sentences().into_iter();
+    let others = results.group_limit_sentences().into_iter();
     Block::Text(others.chain(notes).chain(remarks).collect())
 }

@@ -5,6 +5,7 @@
 //! check the versions of their files themselves.
 
 use super::{DOCUMENT_MIB_MAX, RunDir, StoreError};
+use crate::document::migration::is_readable;
 use crate::document::{self, RunInfo};
 use crate::text::visible;
 use serde::{Deserialize, Serialize};
@@ -20,12 +21,12 @@ const KNOWN_SCHEMAS: [(&str, &str); 2] = [
     ("results.json", document::SCHEMA),
 ];
 
-/// Content of `options.json`.
+/// A document whose type has no field for its format.
 #[derive(Serialize)]
-struct OptionsFile<'a> {
+struct Versioned<'a, T> {
     schema: &'static str,
     #[serde(flatten)]
-    info: &'a RunInfo,
+    content: &'a T,
 }
 
 #[derive(Deserialize)]
@@ -33,12 +34,12 @@ struct SchemaField {
     schema: Option<serde_json::Value>,
 }
 
-/// Returns the document's format if it differs from `known_schema`. Also returns `None` if the document is
+/// Returns the document's format if it is newer than `known_schema`. Also returns `None` if the document is
 /// not JSON.
 pub(super) fn unknown_schema(json: &[u8], known_schema: &str) -> Option<String> {
     let schema = serde_json::from_slice::<SchemaField>(json).ok()?.schema?;
     match schema.as_str() {
-        Some(name) if name == known_schema => None,
+        Some(name) if is_readable(name, known_schema) => None,
         Some(name) => Some(name.to_owned()),
         None => Some(schema.to_string()),
     }
@@ -46,9 +47,15 @@ pub(super) fn unknown_schema(json: &[u8], known_schema: &str) -> Option<String> 
 
 impl RunDir {
     /// Writes `options.json`.
-    pub fn write_info(&self, info: &RunInfo) -> Result<(), StoreError> {
+    pub fn write_info(&self, content: &RunInfo) -> Result<(), StoreError> {
         let schema = OPTIONS_SCHEMA;
-        self.write_json("options.json", &OptionsFile { schema, info })
+        self.write_json("options.json", &Versioned { schema, content })
+    }
+
+    /// Writes the record of a stepped round.
+    pub fn write_trace(&self, file: &str, content: &steps::Trace) -> Result<(), StoreError> {
+        let schema = document::TRACE_SCHEMA;
+        self.write_json(file, &Versioned { schema, content })
     }
 
     /// Checks that no newer version of the harness wrote this run.
@@ -81,7 +88,10 @@ impl RunDir {
             // An unreadable file is reported later, when it is read in full.
             let _ = File::open(self.file(name)).and_then(|file| file.take(BYTES).read_to_end(&mut start));
             match String::from_utf8_lossy(&start).split_once("\"schema\"") {
-                Some((_, after)) => after.split('"').nth(1) == Some(known_schema),
+                Some((_, after)) => after
+                    .split('"')
+                    .nth(1)
+                    .is_some_and(|name| is_readable(name, known_schema)),
                 None => true,
             }
         })

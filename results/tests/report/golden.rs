@@ -15,10 +15,9 @@ fn problems(document: &Value) -> Vec<String> {
 }
 
 #[test]
-fn the_first_version_of_the_format_is_still_valid_and_still_read() {
-    let document: Value = serde_json::from_str(FIRST).unwrap();
-    assert_eq!(problems(&document), Vec::<String>::new());
+fn the_first_version_of_the_format_is_read_as_a_valid_current_document() {
     let results = Results::from_json(FIRST.as_bytes()).unwrap();
+    assert_eq!(problems(&serde_json::json!(results)), Vec::<String>::new());
     assert_eq!(results.verdict, Outcome::Invalid);
     // That version did not record whether a rule was applicable.
     assert!(results.coverage.evidence.iter().all(|rule| rule.asked));

@@ -20,7 +20,6 @@ mod layout;
 mod logs;
 mod losses;
 mod messages;
-mod named_faults;
 mod noise;
 mod script;
 mod sentences;

@@ -1,7 +1,7 @@
 //! Every output shows the evidence that was set aside, and only recurring doubts change the verdict.
 
 use crate::script::{Script, render, worked};
-use evidence::{Failure, SetAside};
+use evidence::Failure;
 use history::History;
 use results::{Outcome, annotation, junit_xml, markdown};
 use serde_json::json;
@@ -10,8 +10,9 @@ fn with_doubts(nodes: &[&str]) -> History {
     let mut script = Script::new(&[]);
     worked(&mut script);
     for node in nodes {
-        let doubt = SetAside::new("example", format!("the line of {node} looks odd\x1b[2J<b>")).at([*node]);
-        let note = json!({"process": "harness", "type": "info", "f": SetAside::NOTE, "value": doubt});
+        let doubt = evidence::table::set_aside("example", format!("the line of {node} looks odd\x1b[2J<b>"))
+            .at([*node]);
+        let note = json!({"process": "harness", "type": "info", "f": "set-aside", "value": doubt});
         script.line(200, note);
     }
     script.history()

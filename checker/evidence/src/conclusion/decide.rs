@@ -1,13 +1,12 @@
 //! The one place that decides a verdict: sorts what a run has shown into findings and weaknesses, and ranks them.
 
 use super::{Certainty, Conclusion, Finding, FindingKind, Outcome, StallExcuse};
-use crate::{
-    Coverage, Crash, Failure, MACHINE_LIMIT_NOTE, Rule, SetAside, Strictness, agreement, crashes, table,
-};
+use crate::{Coverage, Crash, Failure, Rule, SetAside, Strictness, agreement, crashes, table};
 use checker::Analysis;
 use history::History;
+use history::notes;
+use history::search::{FindingGroup, Signature, stall_phrase};
 use history::text::{capitalized, visible};
-use steps::{FindingGroup, Signature};
 
 /// The rules whose failure may be why later rules and all other rules failed, root causes first.
 const CAUSES: [&[&str]; 10] = [
@@ -94,8 +93,8 @@ impl Conclusion {
             weaknesses,
             set_aside: facts.set_aside,
         };
-        if let Some(limit) = crate::machine_limit(facts.history) {
-            conclusion.apply_machine_limit(&limit);
+        if let Some(limit) = notes!(facts.history, MachineLimit).next_back() {
+            conclusion.apply_machine_limit(limit);
         }
         conclusion
     }
@@ -105,7 +104,7 @@ impl Conclusion {
     fn apply_machine_limit(&mut self, limit: &str) {
         let limit = format!("{}, which works only with namespaces", visible(limit, 200));
         let Some(suspicion) = self.suspicion() else {
-            return self.set_aside.push(SetAside::new(table::MACHINE_LIMIT, limit));
+            return self.set_aside.push(table::set_aside(table::MACHINE_LIMIT, limit));
         };
         let text = format!(
             "the harness may have caused this: {}",
@@ -113,13 +112,13 @@ impl Conclusion {
         );
         let doubt = SetAside {
             is_doubt: true,
-            ..SetAside::new(table::MACHINE_LIMIT, text)
+            ..table::set_aside(table::MACHINE_LIMIT, text)
         };
         self.set_aside.insert(0, doubt);
         let label = Outcome::label(self.verdict(), self.failure());
         let value = format!("the verdict would be {label}, but the harness may be the cause: {limit}");
         self.weaknesses
-            .insert(0, Rule::new(MACHINE_LIMIT_NOTE, false, value));
+            .insert(0, Rule::new(table::MACHINE_LIMIT, false, value));
         for finding in &mut self.findings {
             finding.certainty = Certainty::Suspected;
         }
@@ -131,7 +130,7 @@ fn further_stall(group: &FindingGroup) -> Option<Finding> {
     let is_further_stall = matches!(group.signature, Signature::Stall { .. })
         && group.trace_file != crate::TRACE_FILE
         && !group.examples.first()?.is_unconfirmed;
-    let sentence = capitalized(&crate::stall_phrase(&group.nodes, group.symptom.as_ref())) + ".";
+    let sentence = capitalized(&stall_phrase(&group.nodes, group.symptom.as_ref())) + ".";
     is_further_stall.then(|| {
         Finding::new(
             FindingKind::Stall,
@@ -267,11 +266,9 @@ mod tests {
         };
         let crash = json!({"kind": "crash", "text": "", "last_step": "wait"});
         let stall = json!({"kind": "stall", "symptoms": []});
-        let other = json!({"file": "steps.json", "nodes": ["n1"]});
         let history = Run::new(1)
             .every(5_000)
             .note(0, "finding-group", &group(crash, "trace.json"))
-            .note(0, "other-finding", &other)
             .note(0, "finding-group", &group(stall, "other-trace-1.json"))
             .history(|_, _, _| if is_stall_excused { "fail" } else { "ok" });
         Conclusion::decide(Facts {

@@ -3,8 +3,8 @@
 //! Only recorded facts count: outcomes, their [`Cause`]s, times, faults and notes. The text of an error never does.
 
 use crate::coverage::{Coverage, Stall, needs_failover};
-use crate::notes::{ConsoleNote, LoopbackCall};
 use crate::{failed_restart, misses, operations, recorded, table, unhealed_fault};
+use history::note::{ConsoleNote, LoopbackCall};
 use history::timeline::phase_start_ns;
 use history::{Cause, History, Note, Operation, Outcome, Phase, StopReason};
 use schemars::JsonSchema;

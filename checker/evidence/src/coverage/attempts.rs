@@ -44,7 +44,7 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
     let mut kinds: Vec<Kind> = history.functions.iter().map(kind).collect();
     let mut only_reading = kind(&"read-only txn".to_owned());
     let is_conditional = are_conditional(history);
-    let transaction = history.function("txn").filter(|_| !history.has_own_model());
+    let transaction = history.function("txn").filter(|_| !history.has_own_model);
     let decided_ns = decided_ns(history);
     let is_refusal = refusals::of_held_locks(history);
     for (number, operation) in recorded::sent_operations(history) {

@@ -103,9 +103,6 @@ pub struct Failover {
 }
 
 impl Failover {
-    /// The kind of the note with the failover time that a run has measured, in nanoseconds.
-    pub const NOTE: &str = crate::notes::FAILOVER.0;
-
     /// `10 s that redis may take to fail over`
     pub(crate) fn describe(&self) -> String {
         format!(
@@ -119,7 +116,7 @@ impl Failover {
         let header = history.header.as_ref()?;
         let may_take_ns = header
             .failover_ns
-            .or_else(|| crate::notes::FAILOVER.last(history))
+            .or_else(|| history::notes!(history, MeasuredFailover).next_back().copied())
             .filter(|failover_ns| *failover_ns > 0)?;
         Some(Failover {
             system: header.system.clone(),
@@ -313,7 +310,7 @@ impl Progress {
         } else {
             table::SHORT_FAULT
         };
-        SetAside::new(excuse, text).at(history.nodes.iter().filter(|node| !majority.contains(node)))
+        table::set_aside(excuse, text).at(history.nodes.iter().filter(|node| !majority.contains(node)))
     }
 
     /// Looks for long periods without a success in the whole main phase. Returns those that are late failovers.

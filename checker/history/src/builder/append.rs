@@ -90,9 +90,9 @@ impl Builder {
         history
             .errors
             .extend(errors.map(|(index, error)| (operations + index, error)));
-        let causes = next.history.setup.causes.into_iter();
+        let causes = next.history.causes.into_iter();
         let causes = causes.map(|(index, cause)| (operations + index, cause));
-        history.setup.causes.extend(causes);
+        history.causes.extend(causes);
         let redelivered = next.history.redelivered.into_iter();
         history
             .redelivered
@@ -104,20 +104,14 @@ impl Builder {
         self.unmatched
             .append(next.unmatched, events as u32, self.line, &indices);
         history.notes.extend(next.history.notes);
-        for mut note in next.history.setup.extension_notes {
-            note.line += self.line;
-            history.setup.extension_notes.push(note);
-        }
+        self.former_notes.extend(next.former_notes);
         for mut event in next.nemesis_events {
             event.number += events as u32;
             self.nemesis_events.push(event);
         }
         history.events = total;
         let lines = self.line;
-        history
-            .setup
-            .lines
-            .append(&next.history.setup.lines, events as u32, lines);
+        history.lines.append(&next.history.lines, events as u32, lines);
         self.times.append(next.times, events as u32, lines);
         history.torn = next.history.torn.map(|torn| TornTail {
             line: lines + torn.line,

@@ -98,9 +98,9 @@ pub fn apply(history: &mut History, events: &[NemesisEvent]) {
         if message.is_none() && action.faults.is_empty() {
             action.unknown_until_ns = Some(action.end_ns);
         }
-        history.setup.nemesis_actions.push(action);
+        history.nemesis_actions.push(action);
     }
-    extend_unknown_effects(&mut history.setup.nemesis_actions);
+    extend_unknown_effects(&mut history.nemesis_actions);
     history.notes.sort_by_key(|(time_ns, _)| *time_ns);
 }
 
@@ -111,7 +111,7 @@ fn action(history: &History, request: &NemesisEvent, completion: &NemesisEvent) 
         let previous = history.operations[..begun].last();
         event.time.unwrap_or(previous.map_or(0, |it| it.start_ns))
     };
-    let position = |event: &NemesisEvent| history.setup.lines.position(event.number);
+    let position = |event: &NemesisEvent| history.lines.position(event.number);
     NemesisAction {
         text: match &completion.value {
             Json::Null => request.f.clone(),
@@ -232,7 +232,7 @@ mod tests {
         let periods = Vec::from_iter(faults.iter().filter_map(|it| it.active_ns(u64::MAX)));
         assert_eq!(periods, [(1, 5), (3, 9)]);
         let others = history
-            .nemesis_actions()
+            .nemesis_actions
             .iter()
             .filter(|it| it.unknown_until_ns.is_some());
         assert_eq!(
@@ -253,7 +253,7 @@ mod tests {
         let known = faults
             .iter()
             .map(|it| (it.fault.kind(), it.active_ns(99).unwrap()));
-        let actions = history.nemesis_actions().iter();
+        let actions = history.nemesis_actions.iter();
         let unknown = actions.filter_map(|it| Some(("?", (it.start_ns, it.unknown_until_ns?.min(99)))));
         Vec::from_iter(
             known

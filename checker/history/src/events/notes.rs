@@ -4,9 +4,8 @@ use super::{Decoded, Decoder, malformed};
 use crate::error::{Problem, printable};
 use crate::fields::Fields;
 use crate::fields::vocabulary::Role;
-use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
 use crate::syntax::json::{self, Members, parse};
-use crate::{ExtensionNote, Header, Note, Promises, SCHEMA, Setup};
+use crate::{Header, Note, Promises, SCHEMA, Setup, migration};
 use serde::Deserialize;
 use serde_json::{from_slice, from_str};
 use std::borrow::Cow;
@@ -36,9 +35,9 @@ impl Decoder {
             #[serde(default)]
             setup: Setup,
         }
-        if schema != SCHEMA {
+        if ![SCHEMA, migration::SCHEMA_V1].contains(&schema) {
             return Err(Problem::semantic(format!(
-                "unsupported schema `{}`; this version reads {SCHEMA}",
+                "unsupported schema `{}`; this version reads {SCHEMA} and earlier versions, so install a newer one",
                 printable(schema)
             )));
         }
@@ -49,7 +48,7 @@ impl Decoder {
         let history = &mut self.builder.history;
         history.nodes.clone_from(&header.nodes);
         (history.header, history.promises, history.setup) = (Some(header), promises, setup);
-        history.setup.has_own_model = self.builder.mapping.has_own_model;
+        history.has_own_model = self.builder.mapping.has_own_model;
         Ok(None)
     }
 
@@ -61,61 +60,76 @@ impl Decoder {
         self.builder.skip_event().map(|()| None)
     }
 
-    /// `None` for extension notes, and for the events of another tool's nemesis.
+    /// `None` for notes of unknown kinds, and for the events of another tool's nemesis.
     fn known_note(&mut self, source: &str, fields: &Fields<'_>) -> Result<Option<Note>, Problem> {
         let f = fields
             .get(Role::Function)
             .and_then(json::string)
             .unwrap_or_default();
         let value = fields.get(Role::Value).unwrap_or("null");
-        let note = match (source, &*f) {
-            ("harness", "phase") => from_str(value).map(Note::Phase),
-            // A later version may have more reasons.
-            ("harness", "stop") => return Ok(parse(value).map(Note::Stop)),
-            ("harness", "client-end") => {
-                from_str(value).map(|ClientEnd { process }| Note::ClientEnd { process })
+        let problem = match source {
+            "nemesis" => match from_str(value) {
+                Ok(note) => return Ok(Some(Note::Fault(note))),
+                Err(error) if self.has_header() => error.to_string(),
+                Err(_) => {
+                    // The verdict does not depend on this event, so an unreadable time is no error.
+                    let time = fields.non_null(Role::Time).and_then(|_| self.time(fields).ok());
+                    self.builder
+                        .nemesis_event(&f, parse(value).unwrap_or_default(), time);
+                    return Ok(None);
+                }
+            },
+            _ if Note::KINDS.contains(&(source, &f)) => match parse_note(&f, value) {
+                Ok(note) => return Ok(Some(note)),
+                // A later version may have more reasons to stop, and another tool may have a process with this name.
+                Err(_) if f == "stop" || !self.has_header() && f.starts_with("primary") => return Ok(None),
+                Err(problem) => problem,
+            },
+            "harness" if f.is_empty() => "it has no field `f`".to_owned(),
+            "harness" if let Some(kind) = intended_kind(&f, value) => {
+                format!("its name and its value resemble `{kind}`")
             }
-            ("harness", "extra-answer") => {
-                from_str(value).map(|ExtraAnswer { client, since_ns }| Note::ExtraAnswer { client, since_ns })
-            }
-            ("cluster", "exit") => from_str(value).map(|Exit { node, status }| Note::Exit { node, status }),
-            ("cluster", "invalid-output") => {
-                from_str(value).map(|InvalidOutput { node, problem }| Note::InvalidOutput { node, problem })
-            }
-            ("cluster", "primary") => {
-                from_str(value).map(|Primary { nodes, primary }| Note::Primary { nodes, primary })
-            }
-            ("cluster", "primary-log") => {
-                from_str(value).map(|PrimaryLog { node, line }| Note::PrimaryLog { node, line })
-            }
-            ("nemesis", _) => from_str(value).map(Note::Fault),
-            ("harness", _) => {
-                self.builder.history.setup.extension_notes.push(ExtensionNote {
-                    time_ns: fields.get(Role::Time).and_then(parse).unwrap_or(0),
-                    kind: f.into_owned(),
-                    json: value.to_owned(),
-                    line: self.builder.line,
-                });
+            _ => {
+                self.builder
+                    .former_notes
+                    .extend(migration::FormerNote::parse(&f, value));
                 return Ok(None);
             }
-            _ => return Ok(None),
         };
-        match note {
-            Ok(note) => Ok(Some(note)),
-            Err(_) if !self.has_header() && source == "nemesis" => {
-                // The verdict does not depend on this event, so an unreadable time is no error.
-                let time = fields.non_null(Role::Time).and_then(|_| self.time(fields).ok());
-                self.builder
-                    .nemesis_event(&f, parse(value).unwrap_or_default(), time);
-                Ok(None)
-            }
-            Err(_) if !self.has_header() && f.starts_with("primary") => Ok(None),
-            Err(error) => {
-                let error = crate::text::visible(&error.to_string(), 200);
-                Err(Problem::semantic(format!(
-                    "invalid event of the {source}: {error}"
-                )))
-            }
-        }
+        // Skipping a damaged note could turn a finding into a weaker verdict.
+        Err(Problem::semantic(format!(
+            "cannot read the note `{}`: {}; restore the line, or use the version of the harness that wrote it",
+            printable(&f),
+            crate::text::visible(&problem, 200)
+        )))
     }
+}
+
+/// `kind` is one of [`Note::KINDS`].
+fn parse_note(kind: &str, value: &str) -> Result<Note, String> {
+    let note =
+        from_str(&format!(r#"{{"f":"{kind}","value":{value}}}"#)).map_err(|error| json::message(&error))?;
+    // The other fields of these notes have defaults.
+    let required: &[&str] = match note {
+        Note::Search(_) => &["rounds"],
+        Note::Stall(_) => &["nodes", "function", "elapsed_ms"],
+        _ => return Ok(note),
+    };
+    let fields = json::object(value).unwrap_or_default();
+    match required
+        .iter()
+        .find(|name| fields.iter().all(|(field, _)| field != *name))
+    {
+        Some(name) => Err(format!("missing field `{name}`")),
+        None => Ok(note),
+    }
+}
+
+/// The known kind whose name and value an unknown note resembles. Another program may write any other note.
+fn intended_kind(name: &str, value: &str) -> Option<&'static str> {
+    let mut kinds = Note::KINDS
+        .iter()
+        .filter(|(source, _)| *source == "harness")
+        .map(|(_, kind)| *kind);
+    kinds.find(|kind| strsim::osa_distance(kind, name) <= 2 && parse_note(kind, value).is_ok())
 }

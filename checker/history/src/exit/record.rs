@@ -1,6 +1,7 @@
 //! An exit as data, and the rule for the lines of a program's output that say why it ended.
 
 use super::{Ending, NodeExit};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 const PANICS: [&str; 7] = [
@@ -91,8 +92,8 @@ fn is_indented(line: &str) -> bool {
     line.starts_with(char::is_whitespace)
 }
 
-/// An unexpected exit or a failed restart: the content of an [`ExtensionNote`](crate::ExtensionNote).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An unexpected exit or a failed restart.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ExitRecord {
     /// Name of the node.
     pub node: String,
@@ -105,9 +106,6 @@ pub struct ExitRecord {
 }
 
 impl ExitRecord {
-    /// The kind of the note.
-    pub const NOTE: &str = "exit-record";
-
     /// `output` has the last lines of the program.
     pub fn new(node: &str, status: Option<String>, during_start: bool, output: &[String]) -> ExitRecord {
         let ending = status.as_deref().map(|status| NodeExit::parse(status).ending);

@@ -174,4 +174,9 @@ pub enum ClockEffect {
         /// Speed in thousandths of the correct speed; 1000 is correct.
         per_mille: u64,
     },
+    /// Like `rate`, but also for the monotonic clock and for timeouts.
+    MonotonicRate {
+        /// Speed in thousandths of the correct speed; 1000 is correct.
+        per_mille: u64,
+    },
 }

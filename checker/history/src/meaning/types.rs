@@ -58,7 +58,7 @@ fn refuse_ambiguous(history: &History) -> Result<(), ReadError> {
     }
     let of_operations = history.operations.iter().flat_map(|operation| {
         let role = match history.function_name(operation) {
-            _ if history.has_own_model() => Role::Other,
+            _ if history.has_own_model => Role::Other,
             f if functions::effect(f) == Some(Effect::Steps) => Role::Steps,
             "transfer" => Role::Key,
             "assign" | "subscribe" => Role::Logs,

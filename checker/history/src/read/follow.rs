@@ -77,7 +77,7 @@ fn pass_on(builder: &mut Builder, change: Option<Change>, follower: &mut impl Fo
             history
                 .notes
                 .pop_if(|(_, note)| !matches!(note, Note::Exit { .. }));
-            history.setup.extension_notes.clear();
+            builder.former_notes.clear();
             builder.nemesis_events.clear();
             builder.release_subscriptions();
             ControlFlow::Continue(())

@@ -259,7 +259,7 @@ fn promises_of_the_system_are_part_of_the_header() {
         ..Promises::default()
     };
     let mut bytes = Vec::new();
-    Writer::with_promises(&mut bytes, &header(), promises.clone()).unwrap();
+    Writer::with_setup(&mut bytes, &header(), promises.clone(), crate::Setup::default()).unwrap();
     let line = r#""promises":{"redelivery":"announced","order":"none","isolation":"serializable"}"#;
     assert!(String::from_utf8_lossy(&bytes).contains(line));
     let history = read_bytes(&bytes).unwrap();

@@ -67,7 +67,7 @@ impl Outages {
             }
             outages.extend(
                 history
-                    .nemesis_actions()
+                    .nemesis_actions
                     .iter()
                     .filter_map(|it| of_action(it, &names)),
             );
@@ -216,7 +216,7 @@ fn of_fault(history: &History, span: &FaultSpan, names: &mut Vec<String>) -> Vec
     }
     let restarts = !matches!(fault, Fault::Pause { .. } | Fault::Clock { .. });
     let is_stopped = !fault.stopped().is_empty() && fault.flap().is_none();
-    let mut actions = history.nemesis_actions().iter();
+    let mut actions = history.nemesis_actions.iter();
     let stopped_ns = actions
         .find(|it| it.faults.contains(&span.id))
         .map_or(start_ns, |it| it.end_ns);
@@ -274,7 +274,7 @@ impl History {
     pub fn without_faults(&self) -> History {
         let mut history = self.clone();
         history.notes.retain(|(_, note)| !matches!(note, Note::Fault(_)));
-        history.setup.nemesis_actions.clear();
+        history.nemesis_actions.clear();
         history
     }
 
@@ -289,7 +289,7 @@ impl History {
         }
         let named = clients.iter().take(usize::from(u16::MAX));
         history.nodes = named.map(|client| format!("client {client}")).collect();
-        history.setup.nemesis_actions.push(NemesisAction {
+        history.nemesis_actions.push(NemesisAction {
             text: "partition".to_owned(),
             start_ns: 0,
             end_ns: 0,

@@ -165,16 +165,22 @@ fn the_stated_syntax_overrides_the_detected_syntax() {
 }
 
 #[test]
-fn extension_notes_are_read_as_they_were_written() {
-    let header = r#"{"schema":"harness.history/v1","run":"r","system":"s","workload":"w","model":"m","seed":1,"nodes":[],"clients":1,"nemesis":[],"client_timeout_ns":1,"started_at":""}"#;
+fn a_note_is_read_as_it_was_written_and_an_unknown_note_is_skipped_unless_it_is_a_damaged_one() {
+    let header = r#"{"schema":"harness.history/v2","run":"r","system":"s","workload":"w","model":"m","seed":1,"nodes":[],"clients":1,"nemesis":[],"client_timeout_ns":1,"started_at":""}"#;
     let mut writer = Writer::new(Vec::new(), &serde_json::from_str(header).unwrap()).unwrap();
-    writer.extension_note(5, "throttle", &("n1", 30)).unwrap();
-    assert!(writer.extension_note(6, "phase", &"run").is_err());
-    let history = read_bytes(writer.get_ref()).unwrap();
-    let [note] = history.extension_notes() else {
-        panic!("one note was written")
-    };
-    assert_eq!((note.time_ns, note.kind.as_str()), (5, "throttle"));
-    assert_eq!(note.value::<(String, u8)>().unwrap(), ("n1".to_owned(), 30));
-    assert!(history.notes.is_empty() && history.setup.is_default());
+    let note = history::Note::Stall(history::search::StallNote::default());
+    writer.note(5, &note).unwrap();
+    let text = String::from_utf8_lossy(writer.get_ref());
+    assert!(text.contains(r#"{"index":0,"time":5,"process":"harness","type":"info","f":"stall","value":{"#));
+    let read = |from: &str, to: &str| read_bytes(text.replace(from, to).as_bytes());
+    assert_eq!(read("", "").unwrap().notes, [(5, note)]);
+    assert!(read(r#""stall""#, r#""throttle""#).unwrap().notes.is_empty());
+    for (intact, damaged) in [
+        (r#""stall""#, r#""stal""#),
+        ("function", "funktion"),
+        ("false", "1.5"),
+    ] {
+        let error = read(intact, damaged).unwrap_err().to_string();
+        assert!(error.starts_with("line 2: cannot read the note `stal"), "{error}");
+    }
 }

@@ -79,7 +79,7 @@ fn is_refused(history: &History, number: u32) -> bool {
 }
 
 fn effect(history: &History, operation: &Operation) -> Option<Effect> {
-    if history.has_own_model() {
+    if history.has_own_model {
         return None;
     }
     functions::effect(history.function_name(operation))

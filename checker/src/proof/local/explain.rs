@@ -101,7 +101,7 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
 
     /// The moment, at the beginning of a sentence: "At 9.59 ms".
     fn moment(&self) -> String {
-        if let Some(lines) = self.subject.history.map(history::History::source_lines)
+        if let Some(lines) = self.subject.history.map(|history| &history.lines)
             && let (None, Some(position)) = (self.time_ns(), lines.position(self.proof.event))
         {
             return format!("Before {} {position}", lines.unit());

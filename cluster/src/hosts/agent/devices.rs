@@ -146,9 +146,6 @@ impl Devices {
                 Answer::Done
             }
             DeviceCall::SetClock(effect) => Answer::Jumps(self.clock()?.set(effect)?),
-            DeviceCall::SetMonotonicRate(per_mille) => {
-                Answer::Jumps(self.clock()?.set_monotonic_rate(per_mille)?)
-            }
             DeviceCall::MeasureClock => Answer::Reading(self.clock()?.measure_now()?),
         })
     }

@@ -104,10 +104,6 @@ impl NodeClock for RemoteDevices {
         self.change_clock(DeviceCall::SetClock(effect))
     }
 
-    fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error> {
-        self.change_clock(DeviceCall::SetMonotonicRate(per_mille))
-    }
-
     fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>> {
         let devices = self.clone();
         Box::pin(run_blocking(move || {

@@ -38,7 +38,9 @@ fn a_static_program_reads_and_waits_by_the_clock_of_its_node() {
             clock(&cluster)
                 .set(ClockEffect::Offset { ms: hours * HOUR_MS })
                 .unwrap();
-            clock(&cluster).set_monotonic_rate(per_mille).unwrap();
+            clock(&cluster)
+                .set(history::fault::ClockEffect::MonotonicRate { per_mille })
+                .unwrap();
             for script in scripts {
                 let output = sh(&cluster, dir, script).await;
                 let seconds: i128 = output
@@ -61,7 +63,9 @@ fn the_monotonic_clock_changes_its_rate_and_never_goes_back() {
         };
         let mut last_ns = monotonic_ns().await;
         for per_mille in [4000, 250, 4000, 1000, 250] {
-            clock(&cluster).set_monotonic_rate(per_mille).unwrap();
+            clock(&cluster)
+                .set(history::fault::ClockEffect::MonotonicRate { per_mille })
+                .unwrap();
             // The node's two readings enclose the inner interval, and lie within the outer interval.
             let outer = std::time::Instant::now();
             let first_ns = monotonic_ns().await;
@@ -86,7 +90,11 @@ fn the_monotonic_clock_changes_its_rate_and_never_goes_back() {
 fn pauses_signals_and_exit_statuses_are_unchanged() {
     run(async |dir| {
         let cluster = start_with(dir, 1, ClockScope::Wall).await;
-        assert!(clock(&cluster).set_monotonic_rate(2000).is_err());
+        assert!(
+            clock(&cluster)
+                .set(history::fault::ClockEffect::MonotonicRate { per_mille: 2000 })
+                .is_err()
+        );
         clock(&cluster).set(ClockEffect::Offset { ms: HOUR_MS }).unwrap();
         // Signal 40 is a real-time signal.
         let script = "for end in 'exit 7' 'kill -TERM $$' 'kill -40 $$'; do sh -c \"$end\"; echo $?; done";

@@ -15,7 +15,7 @@ const CONFIRMATION_TIME: Duration = Duration::from_secs(10);
 /// Identifies an operation in all readings of its file. A line of a log may have a proposal and a decision.
 fn identity<'h>(history: &'h History, operation: &Operation) -> (Option<usize>, &'h str) {
     (
-        history.source_lines().position(operation.invoke),
+        history.lines.position(operation.invoke),
         history.function_name(operation),
     )
 }

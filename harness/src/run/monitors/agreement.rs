@@ -17,7 +17,9 @@ use cluster::{Cluster, LineFollower, LogStream};
 use descriptor::AgreementPattern;
 use evidence::agreement::{Comparison, PatternCount};
 use evidence::{SetAside, table};
+use history::Note;
 use history::text::{visible, without_terminal_codes};
+use nemesis::Journal;
 use positions::{Difference, Excuse, Positions, Printed};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -136,7 +138,7 @@ impl AgreementMonitor {
                 !positions.findings().disagreements.is_empty()
             };
             if has_disagreement {
-                return recorder.note_extension(Comparison::NOTE, &self.take_comparison());
+                return recorder.note(Note::Agreement(self.take_comparison()));
             }
         }
     }
@@ -173,7 +175,7 @@ impl AgreementMonitor {
             if output.truncated > 0 {
                 let text = format!("a line of {node} is too long to compare; print a digest of its value");
                 set_aside.push(
-                    SetAside::new(table::LONG_LINE, text)
+                    table::set_aside(table::LONG_LINE, text)
                         .at([node])
                         .times(output.truncated),
                 );
@@ -201,11 +203,11 @@ impl AgreementMonitor {
         };
         let (name, line) = (&self.nodes[node], visible(&own.text, 100));
         match excuse {
-            Excuse::Mixed => SetAside::new(
+            Excuse::Mixed => table::set_aside(
                 table::MIXED_LINE,
                 format!("threads of {name} mixed a line with other output, so it was not compared: `{line}`"),
             ),
-            Excuse::Damaged => SetAside::new(
+            Excuse::Damaged => table::set_aside(
                 table::MIXED_LINE,
                 format!(
                     "{name} printed `{line}` and {} printed `{}`, but its threads have mixed the output around that line",
@@ -214,7 +216,7 @@ impl AgreementMonitor {
                 ),
             )
             .about("damaged"),
-            Excuse::MayBeMixed => SetAside::new(
+            Excuse::MayBeMixed => table::set_aside(
                 table::UNCERTAIN_LINE,
                 format!(
                     "{name} printed `{line}` and {} printed `{}`, but threads may have mixed one of these lines",

@@ -10,11 +10,13 @@ use super::stepper::ClusterStepper;
 use super::stored;
 use crate::ui::log;
 use cluster::Cluster;
+use history::Note;
 use history::exit::{Ending, NodeExit};
+use nemesis::Journal;
 use results::RunDir;
 use results::text::counted;
 use std::time::Duration;
-use steps::{Coverage, Finding, UNCONFIRMED_NOTE};
+use steps::{Coverage, Finding};
 
 /// The most rounds that try to confirm a finding. The order of threads can make a round differ.
 const REPLAYS_MAX: usize = 12;
@@ -156,7 +158,7 @@ pub fn settle<'a, T>(
     });
     if let Some(cause) = cause.filter(|_| passes > 0 && doubt.is_none()) {
         let gap = Coverage::untested(&format!("a {noun} of a further cluster"), cause, &files);
-        stepper.recorder().note_extension(Coverage::NOTE, &[gap]);
+        stepper.recorder().note(Note::Coverage(vec![gap]));
         return Settled::Explained(format!("a further cluster had a {noun} only while {cause}"));
     }
     let doubt = doubt.unwrap_or_else(|| {
@@ -170,7 +172,7 @@ pub fn settle<'a, T>(
     });
     let reason = format!("a stepped round had a {noun} that is not confirmed: {doubt} ({files})");
     log::println(&format!("note: {reason}"));
-    stepper.recorder().note_extension(UNCONFIRMED_NOTE, &reason);
+    stepper.recorder().note(Note::UnconfirmedFinding(reason));
     Settled::Unconfirmed
 }
 

@@ -6,6 +6,8 @@ use crate::recorder::Recorder;
 use crate::run::monitors::exceptions::ExceptionMonitor;
 use cluster::Cluster;
 use evidence::exceptions::{Exception, ExceptionStep};
+use history::Note;
+use nemesis::Journal;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -82,7 +84,7 @@ impl Exceptions {
     /// Adds the exceptions of the round to the history. Returns the name and the content of their step files.
     pub fn record(&mut self, recorder: &Recorder) -> Vec<(String, String)> {
         for exception in self.printed.drain(..) {
-            recorder.note_extension(Exception::NOTE, &exception);
+            recorder.note(Note::Exception(exception.clone()));
             if exception.step.is_some_and(|it| it.round.is_some()) {
                 *self.rounds.entry(exception.signature).or_default() += 1;
             }

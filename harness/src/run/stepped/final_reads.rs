@@ -5,7 +5,8 @@ use super::budget::ShrinkTimes;
 use super::round::{Found, Purpose, RoundSetup};
 use super::stepper::ClusterStepper;
 use checker::Family;
-use history::timeline::FINAL_READS_NOTE;
+use history::Note;
+use nemesis::Journal;
 use steps::{Recovery, Stepper};
 
 /// Continues the stepper's last round if it is a violation. Only the reads become part of the history.
@@ -33,9 +34,7 @@ pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found, times: ShrinkTim
     };
     let (servers, mut round) = stepper.play(setup.clone(), |it| recovery.find_servers(it));
     if let Ok(servers) = servers {
-        stepper
-            .recorder()
-            .note_extension(FINAL_READS_NOTE, &(key + offset));
+        stepper.recorder().note(Note::FinalReads(key + offset));
         round = stepper.play(setup, |it| recovery.read(it, &servers, offset)).1;
         stepper.recorder().append(round.lines);
     }

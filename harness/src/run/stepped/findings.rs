@@ -165,7 +165,7 @@ mod tests {
     use super::*;
     use crate::run::stepped::round::Rules;
     use std::time::Duration;
-    use steps::{Action, Crash, Exit, Step, Trace, WholeTrace};
+    use steps::{Action, Crash, Exit, Step, Trace};
 
     const SEGMENTATION_FAULT: &str = "signal 11 (SIGSEGV)";
 
@@ -193,7 +193,7 @@ mod tests {
         };
         Kept {
             found: Found {
-                round: WholeTrace(trace),
+                round: trace,
                 rules: Rules::default(),
                 violation: None,
                 earlier_crashes: Vec::new(),

@@ -8,9 +8,11 @@ use crate::run::finished;
 use crate::run::monitors::agreement::AgreementMonitor;
 use crate::run::stepped::interruption::{Interruption, Stepped};
 use cluster::Cluster;
-use evidence::agreement::{Comparison, describe};
-use evidence::{SetAside, crashes, table};
+use evidence::agreement::describe;
+use evidence::{crashes, table};
+use history::Note;
 use history::exit::{ExitRecord, NodeExit};
+use nemesis::Journal;
 use results::document::crash_signature;
 use std::sync::Arc;
 use steps::{Action, Exit, Fate, MemberStep, Outcome, Trace};
@@ -73,9 +75,9 @@ impl<'a> Oracle<'a> {
             let nodes = late.lines.map(|line| line.node);
             comparison
                 .set_aside
-                .push(SetAside::new(table::UNCERTAIN_LINE, text).at(nodes));
+                .push(table::set_aside(table::UNCERTAIN_LINE, text).at(nodes));
         }
-        self.spec.recorder.note_extension(Comparison::NOTE, &comparison);
+        self.spec.recorder.note(Note::Agreement(comparison));
     }
 
     /// Forgets the operations of the last round.

@@ -25,7 +25,7 @@ pub fn choose_conditions(stepper: &mut ClusterStepper<'_>, found: &Found, deadli
             wall_time_s,
             ..found.rules.conditions
         };
-        variant.round.0.conditions = variant.rules.conditions;
+        variant.round.conditions = variant.rules.conditions;
         variant
     };
     for one_processor in [true, false] {

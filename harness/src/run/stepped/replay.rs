@@ -8,13 +8,12 @@ use super::round::{Found, Purpose, RoundSetup, Rules};
 use super::setbacks::Setbacks;
 use super::stepper::ClusterStepper;
 use super::{SteppedRounds, stored};
+use history::Note;
+use nemesis::Journal;
 use results::text::counted;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
-use steps::{
-    Conditions, Finding, MISFIT_NOTE, Reliability, Replayed, StepFile, Stepper, Timing, Trace,
-    UNRELIABLE_NOTE, WholeTrace, conclude,
-};
+use steps::{Conditions, Finding, Reliability, Replayed, StepFile, Stepper, Timing, Trace, conclude};
 
 /// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
 const USUAL_TRIES: usize = 10;
@@ -182,7 +181,7 @@ impl SteppedRounds<'_> {
                 (Some(execution), Some(found), _) => {
                     stored::save_files(self.cluster, self.directory, stored::FOUND);
                     let found = Found {
-                        round: WholeTrace(execution.trace),
+                        round: execution.trace,
                         ..found
                     };
                     let is_early = !execution.replayed.has_reached_end(step_file);
@@ -231,7 +230,7 @@ impl SteppedRounds<'_> {
                 return None;
             };
             let found = Found {
-                round: WholeTrace(trace),
+                round: trace,
                 ..round.found?
             };
             match found.trace().finding()? {
@@ -285,18 +284,17 @@ impl SteppedRounds<'_> {
             .reliability
             .map(|it| format!("with the bug, {} of {} failed", it.failed, it.replays));
         if let Some(misfit) = &best.misfit {
-            recorder.note_extension(MISFIT_NOTE, misfit);
+            recorder.note(Note::StepsMisfit(misfit.clone()));
         } else if let Some((rate, record)) = step_file.reliability.zip(record) {
             match rate.passes_needed() {
                 Some(needed) if count >= needed as usize => {
                     best.trace.comparison =
                         Some(format!("{} {passed}; {record}.", best.replayed.comparison()));
                 }
-                Some(needed) => recorder.note_extension(
-                    UNRELIABLE_NOTE,
-                    &format!("{passed}, but {needed} are needed ({record})"),
-                ),
-                None => recorder.note_extension(UNRELIABLE_NOTE, &format!("{passed}, but even {record}")),
+                Some(needed) => recorder.note(Note::StepsUnreliable(format!(
+                    "{passed}, but {needed} are needed ({record})"
+                ))),
+                None => recorder.note(Note::StepsUnreliable(format!("{passed}, but even {record}"))),
             }
         } else {
             let count = if count > 1 {

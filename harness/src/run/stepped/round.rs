@@ -7,7 +7,7 @@ use evidence::{agreement, crashes};
 use history::exit::NodeExit;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
-use steps::{Conditions, Finding, Signature, Trace, WholeTrace};
+use steps::{Conditions, Finding, Signature, Trace};
 
 /// Everything that the policy decides about a round.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -84,7 +84,7 @@ pub struct PlayedRound {
 /// A round with a finding.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Found {
-    pub round: WholeTrace,
+    pub round: Trace,
     pub rules: Rules,
     pub violation: Option<Violation>,
     /// The known crashes that the round has passed.
@@ -111,18 +111,16 @@ impl PlayedRound {
 
 impl Found {
     pub fn trace(&self) -> &Trace {
-        &self.round.0
+        &self.round
     }
 
     pub fn signature(&self) -> Signature {
         let trace = self.trace();
         match (&self.violation, &trace.exit) {
-            (Some(Violation::Calls { code, .. }), _) if trace.is_violation => {
-                Signature::of_violation(trace, code)
-            }
-            _ if trace.is_violation => Signature::of_violation(trace, agreement::CODE),
-            (_, Some(exit)) => Signature::of_crash(trace, &describe(NodeExit::parse(&exit.status))),
-            (_, None) => Signature::of_stall(trace),
+            (Some(Violation::Calls { code, .. }), _) if trace.is_violation => trace.violation_signature(code),
+            _ if trace.is_violation => trace.violation_signature(agreement::CODE),
+            (_, Some(exit)) => trace.crash_signature(&describe(NodeExit::parse(&exit.status))),
+            (_, None) => trace.stall_signature(),
         }
     }
 

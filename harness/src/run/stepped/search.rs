@@ -15,6 +15,8 @@ use super::workers::Workers;
 use crate::plan::stepping;
 use crate::process::error_text;
 use crate::ui::log;
+use history::Note;
+use nemesis::Journal;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
@@ -149,7 +151,7 @@ impl<'a, 'b> Hunt<'a, 'b> {
                 "no time was left to confirm it",
                 "repeat the run with a higher --time-limit",
             );
-            self.stepper.recorder().note_extension(Coverage::NOTE, &[gap]);
+            self.stepper.recorder().note(Note::Coverage(vec![gap]));
         }
     }
 

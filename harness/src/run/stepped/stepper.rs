@@ -30,7 +30,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use steps::{
     Action, Crash, Fate, LivenessCheck, MemberStep, Message, Operation, Options, Saves, Stepper, Stopped,
-    Trace, WholeTrace,
+    Trace,
 };
 use tokio::sync::watch;
 
@@ -160,7 +160,7 @@ impl<'a> ClusterStepper<'a> {
     /// The round so far.
     fn found(&self) -> Found {
         Found {
-            round: WholeTrace(self.trace.clone()),
+            round: self.trace.clone(),
             rules: self.setup.rules,
             wall_time_s: self.nodes.wall_time_s,
             duration: self.round_start.elapsed(),

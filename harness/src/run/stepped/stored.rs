@@ -9,13 +9,15 @@ use crate::recorder::{Line, Recorder};
 use crate::ui::log;
 use anyhow::{Context, Result, bail};
 use cluster::Cluster;
-use evidence::InterimFindings;
+use history::Note;
+use history::search::InterimFindings;
+use nemesis::Journal;
 use results::RunDir;
 use results::store::{FINDING_DIR, STEPS_FILE, TRACE_FILE};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Instant;
-use steps::{Example, FindingGroup, OtherFinding, Signature, StallNote, StepFile, Trace};
+use steps::{Example, FindingGroup, Signature, StepFile, Trace};
 
 /// The directories for the files of the round in the history, and of the round in the story.
 pub const FOUND: &str = "found";
@@ -45,7 +47,7 @@ pub fn save_trace(trace: &Trace, plan: &Plan, directory: &RunDir) -> Result<()> 
     }
     // If the store fills up, the steps matter most: a replay records the rest again.
     directory.write(STEPS_FILE, step_file.to_json().as_bytes())?;
-    directory.write_json(TRACE_FILE, &shown)?;
+    directory.write_trace(TRACE_FILE, &shown)?;
     Ok(directory.write(STEP_LOG_FILE, step_log(&shown).as_bytes())?)
 }
 
@@ -75,7 +77,7 @@ pub struct SavedGroups {
 
 impl SavedGroups {
     /// Saves the steps and the trace of each new group, and lists all groups in the history. After an error, the files
-    /// still match the previous list. See [`StallNote::is_doubtful`].
+    /// still match the previous list. See [`steps::StallNote::is_doubtful`].
     pub fn update(
         &mut self,
         findings: &Findings,
@@ -87,7 +89,7 @@ impl SavedGroups {
         for (index, group) in findings.groups().iter().enumerate().skip(self.order.len()) {
             let trace = group.first().trace();
             save_steps(trace, &steps_file(index), plan, directory)?;
-            directory.write_json(&trace_file(index), &trace.sampled())?;
+            directory.write_trace(&trace_file(index), &trace.sampled())?;
             self.order.push(index);
         }
         let previous = self.order.clone();
@@ -96,9 +98,9 @@ impl SavedGroups {
         let notes = groups.iter().enumerate();
         let note = InterimFindings {
             groups: Vec::from_iter(notes.map(|(position, group)| group_note(group, position, plan))),
-            stall: StallNote::of(groups[0].first().trace(), is_doubtful),
+            stall: groups[0].first().trace().stall_note(is_doubtful),
         };
-        recorder.note_extension(InterimFindings::NOTE, &note);
+        recorder.note(Note::InterimFindings(note));
         if *recorder.failed().borrow() {
             self.arrange(&previous, directory)?;
             bail!("cannot write the history");
@@ -136,10 +138,7 @@ pub fn save_groups(groups: &[&Group], plan: &Plan, directory: &RunDir, recorder:
             save_steps(kept.found.trace(), &steps_file(number), plan, directory)?;
             note.examples.push(example(kept, number, plan));
         }
-        if let Some(other) = note.to_other_finding().filter(|_| position > 0) {
-            recorder.note_extension(OtherFinding::NOTE, &other);
-        }
-        recorder.note_extension(FindingGroup::NOTE, &note);
+        recorder.note(Note::FindingGroup(note));
     }
     Ok(())
 }

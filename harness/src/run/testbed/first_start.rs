@@ -9,6 +9,8 @@ use crate::run::setup::fallback::{Start, repeat_if_failed};
 use crate::ui::log;
 use anyhow::{Result, bail};
 use evidence::Fallback;
+use history::Note;
+use nemesis::Journal;
 use results::RunDir;
 use results::text::visible;
 use tokio::task::JoinHandle;
@@ -60,9 +62,10 @@ impl Testbed {
         } else {
             "no tracer"
         };
-        testbed
-            .recorder
-            .note_extension(Fallback::NOTE, &Fallback::new(lacks, Some(cause)));
+        testbed.recorder.note(Note::Fallback(Fallback {
+            lacks: lacks.to_owned(),
+            cause: Some(cause),
+        }));
         Ok((testbed, fallback))
     }
 

@@ -6,6 +6,8 @@ use crate::ui::log;
 use anyhow::Result;
 use cluster::Cluster;
 use evidence::LoopbackCall;
+use history::Note;
+use nemesis::Journal;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -38,9 +40,12 @@ impl LoopbackMonitor {
     pub async fn check(&self, includes_unready: bool) -> Option<&LoopbackCall> {
         let found = self.cluster.upgrade()?.loopback_call(includes_unready).await?;
         Some(self.reported.get_or_init(|| {
-            let call = LoopbackCall::new(found.finding, found.remedy);
+            let call = LoopbackCall {
+                finding: found.finding,
+                remedy: found.remedy,
+            };
             log::println_always(&format!("warning: {call}"));
-            self.recorder.note_extension(LoopbackCall::NOTE, &call);
+            self.recorder.note(Note::LoopbackCall(call.clone()));
             call
         }))
     }

@@ -9,6 +9,8 @@ use crate::run::stepped::{self, EXTENSIONS_MAX, SteppedRounds, Workers};
 use crate::ui::log;
 use anyhow::{Context, Result, anyhow};
 use cluster::ViewError;
+use history::Note;
+use nemesis::Journal;
 use results::RunDir;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -153,10 +155,8 @@ impl Testbed {
             log::println(&format!("note: {note}"));
         }
         if let Some(failover) = paced.as_ref().and_then(|paced| paced.system.failover) {
-            self.recorder.note_extension(
-                evidence::coverage::Failover::NOTE,
-                &(failover.0.as_nanos() as u64),
-            );
+            self.recorder
+                .note(Note::MeasuredFailover(failover.0.as_nanos() as u64));
         }
         Ok(paced)
     }

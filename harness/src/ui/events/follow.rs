@@ -171,9 +171,6 @@ fn event_of_note(note: &Note) -> Option<Event> {
         Note::Primary { nodes, .. } => Event::Primary {
             nodes: nodes.iter().map(printable).collect(),
         },
-        Note::PrimaryLog { .. }
-        | Note::InvalidOutput { .. }
-        | Note::ClientEnd { .. }
-        | Note::ExtraAnswer { .. } => return None,
+        _ => return None,
     })
 }

@@ -6,10 +6,6 @@ use history::{FaultNote, FaultStep, Note};
 /// Formats a note for stderr. Returns `None` for notes that the display does not show.
 pub fn format_note(time_ns: u64, note: &Note, is_verbose: bool) -> Option<String> {
     let (label, subject, detail) = match note {
-        // The code that stops a run prints its own message. Client notes matter only to the check.
-        Note::Phase(_) | Note::Stop(_) | Note::ClientEnd { .. } | Note::ExtraAnswer { .. } => return None,
-        // This was already printed when it happened.
-        Note::InvalidOutput { .. } => return None,
         Note::Exit { node, status } => ("exit", node.clone(), format!("unexpected: {status}")),
         _ if !is_verbose => return None,
         // During a failover, there may be no primary for a while.
@@ -31,6 +27,8 @@ pub fn format_note(time_ns: u64, note: &Note, is_verbose: bool) -> Option<String
             };
             (label, subject, evidence.clone().unwrap_or_default())
         }
+        // The other notes matter only to the check, or their writers print their own messages.
+        _ => return None,
     };
     let prefix = format!("   {:>7.3}  {label:8} ", time_ns as f64 / 1e9);
     let separator = if detail.is_empty() { "" } else { ": " };

@@ -96,9 +96,7 @@ fn a_damaged_note_is_an_error_that_names_its_line_and_keeps_the_stored_verdict()
         for command in ["check", "report"] {
             let text = place.expect_words(255, &format!("{command} {}", run.display()));
             assert!(
-                text.contains(&format!(
-                    "line {number} of the history: cannot read the note `{kind}`"
-                )),
+                text.contains(&format!("line {number}: cannot read the note `{kind}`")),
                 "{text}"
             );
         }

@@ -65,9 +65,6 @@ pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Resu
     if let Some(files) = &planned.files {
         check_files(files, &planned.fault)?;
     }
-    if planned.monotonic {
-        clock::check_monotonic(&planned.fault)?;
-    }
     check_crash_points(planned, nodes)?;
     check_fault(&planned.fault, nodes, names)
 }

@@ -80,21 +80,18 @@ fn slow_starts_are_requested_by_name_only() {
 
 #[test]
 fn only_the_form_monotonic_rate_changes_the_monotonic_clock() {
+    let is_monotonic =
+        |it: &crate::PlannedFault| serde_json::json!(it.fault)["effect"]["does"] == "monotonic-rate";
     let flags = |list| -> Vec<bool> {
         let faults = generate(list, 5, 2, 60, 7);
-        faults.iter().map(|planned| planned.monotonic).collect()
+        faults.iter().map(is_monotonic).collect()
     };
     assert!(!flags("clock").contains(&true) && !flags("clock:monotonic-rate").contains(&false));
-    assert!(
-        generate("clock", 5, 2, 60, 7)
-            .iter()
-            .all(|planned| planned.name().is_none())
-    );
-    let planned = &generate("clock:monotonic-rate", 5, 2, 60, 7)[0];
-    let name = planned.name().unwrap();
-    assert_eq!((name.id, name.kind.as_str()), (planned.id, "clock"));
     let jump = r#"{"schema": "harness.schedule/v1", "faults": [{"end_ms": 9, "monotonic": true,
         "fault": {"kind": "clock", "nodes": ["n1"], "effect": {"does": "offset", "ms": 5}}}]}"#;
+    let rate = jump.replace(r#""offset", "ms": 5"#, r#""rate", "per_mille": 500"#);
+    let read = crate::Schedule::from_json(&rate, &["n1".to_owned()], std::time::Duration::from_secs(1));
+    assert!(is_monotonic(&read.unwrap().faults[0]));
     let refused = crate::Schedule::from_json(jump, &["n1".to_owned()], std::time::Duration::from_secs(1));
     assert!(
         refused

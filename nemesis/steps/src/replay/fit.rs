@@ -13,11 +13,6 @@ use crate::content::Content;
 use crate::step_file::{Pattern, StepFile};
 use crate::trace::Trace;
 
-/// The kind of the note in a history whose step file has tested nothing. Its value is [`Replayed::misfit`].
-pub const MISFIT_NOTE: &str = "steps-misfit";
-/// The kind of the note in a history whose step file may have passed by luck. Its value is the reason.
-pub const UNRELIABLE_NOTE: &str = "steps-unreliable";
-
 impl Replayed {
     /// Why a replay without a finding says nothing about the program. `trace` includes the conclusion of the round.
     pub fn misfit(&self, file: &StepFile, trace: &Trace) -> Option<String> {

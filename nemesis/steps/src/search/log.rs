@@ -180,7 +180,8 @@ impl LogSearch {
         });
         for standing in self.standings(options) {
             let name = standing.rule.name;
-            report.add_plan(
+            super::report::add_plan(
+                report,
                 name,
                 standing.obstacle(),
                 standing.occurred > 0,

@@ -3,10 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use super::{Addition, Coverage, SearchReport, Sufficiency};
+use super::{Addition, Coverage, NextSearch, SearchReport, Sufficiency};
 
 /// Most rules have enough after this many rounds. If a rule has had none by then, more time is no remedy.
 const USUAL_ROUNDS: usize = 300;
@@ -18,79 +15,60 @@ const TIME_MAX: Duration = Duration::from_secs(1800);
 const MARGIN: f64 = 1.25;
 const MARGIN_WITH_ADDITIONS: f64 = 2.0;
 
-/// The options in which the most useful next search differs from a run, besides `--steps only`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct NextSearch {
-    /// The rounds that the search should have.
-    pub rounds: usize,
-    /// The time for these rounds, at the speed of this run.
-    pub minutes: u64,
-    /// Further items for `--nemesis`.
-    pub faults: Vec<String>,
-    /// Null if the nodes stay the same.
-    pub node_count: Option<usize>,
-}
-
-impl NextSearch {
-    /// The kind of the note in a history that has the proposal.
-    pub const NOTE: &str = "next-search";
-
-    /// `None` if no search would add anything. `rules` may name only additions that the machine and the system allow.
-    pub fn after(report: &SearchReport, elapsed: Duration, rules: &[Coverage]) -> Option<NextSearch> {
-        let played = report.rounds.max(1);
-        let mut faults = BTreeSet::new();
-        let mut node_counts = Vec::new();
-        // For each rule that the same nodes can cover further, the rounds that it needs.
-        let mut needs = Vec::new();
-        match report.sufficiency() {
-            Sufficiency::Futile(_) => return None,
-            Sufficiency::Unrecognised if played < ROUNDS_MAX => needs.push(USUAL_ROUNDS),
-            _ => {}
-        }
-        for (rounds, additions) in rules
-            .iter()
-            .filter_map(|it| Some((it.rounds?, it.gap.as_ref()?.additions.as_ref()?)))
-        {
-            for addition in additions {
-                match *addition {
-                    Addition::Fault(fault) => drop(faults.insert(fault.to_owned())),
-                    Addition::Nodes(count) => node_counts.push(count),
-                }
-            }
-            needs.extend(match (additions.first(), rounds.exercised) {
-                (Some(Addition::Nodes(_)), _) => None,
-                (Some(Addition::Fault(_)), _) => Some(USUAL_ROUNDS),
-                (None, 0) => (played < USUAL_ROUNDS).then_some(USUAL_ROUNDS),
-                (None, exercised) => Some(played * rounds.enough / exercised),
-            });
-        }
-        // Further nodes take time from all other rules.
-        if node_counts.len() < needs.len() {
-            node_counts.clear();
-        }
-        needs.extend(node_counts.iter().map(|_| USUAL_ROUNDS));
-        needs.sort_unstable();
-        let for_most_rules = *needs.get(needs.len() * 3 / 4)?;
-        let margin = if faults.is_empty() && node_counts.is_empty() {
-            MARGIN
-        } else {
-            MARGIN_WITH_ADDITIONS
-        };
-        let round_s = margin * elapsed.as_secs_f64() / played as f64;
-        let affordable = (TIME_MAX.as_secs_f64() / round_s) as usize;
-        let rounds = for_most_rules
-            .next_multiple_of(50)
-            .min(ROUNDS_MAX)
-            .min(affordable)
-            .max(2 * played);
-        Some(NextSearch {
-            rounds,
-            minutes: (round_s * rounds as f64 / 60.0).ceil().max(1.0) as u64,
-            faults: faults.into_iter().collect(),
-            node_count: node_counts.into_iter().max(),
-        })
+/// `None` if no search would add anything. `rules` may name only additions that the machine and the system allow.
+pub fn next_search(report: &SearchReport, elapsed: Duration, rules: &[Coverage]) -> Option<NextSearch> {
+    let played = report.rounds.max(1);
+    let mut faults = BTreeSet::new();
+    let mut node_counts = Vec::new();
+    // For each rule that the same nodes can cover further, the rounds that it needs.
+    let mut needs = Vec::new();
+    match report.sufficiency() {
+        Sufficiency::Futile(_) => return None,
+        Sufficiency::Unrecognised if played < ROUNDS_MAX => needs.push(USUAL_ROUNDS),
+        _ => {}
     }
+    for (rounds, additions) in rules
+        .iter()
+        .filter_map(|it| Some((it.rounds?, it.gap.as_ref()?.additions.as_ref()?)))
+    {
+        for addition in additions {
+            match *addition {
+                Addition::Fault(fault) => drop(faults.insert(fault.to_owned())),
+                Addition::Nodes(count) => node_counts.push(count),
+            }
+        }
+        needs.extend(match (additions.first(), rounds.exercised) {
+            (Some(Addition::Nodes(_)), _) => None,
+            (Some(Addition::Fault(_)), _) => Some(USUAL_ROUNDS),
+            (None, 0) => (played < USUAL_ROUNDS).then_some(USUAL_ROUNDS),
+            (None, exercised) => Some(played * rounds.enough / exercised),
+        });
+    }
+    // Further nodes take time from all other rules.
+    if node_counts.len() < needs.len() {
+        node_counts.clear();
+    }
+    needs.extend(node_counts.iter().map(|_| USUAL_ROUNDS));
+    needs.sort_unstable();
+    let for_most_rules = *needs.get(needs.len() * 3 / 4)?;
+    let margin = if faults.is_empty() && node_counts.is_empty() {
+        MARGIN
+    } else {
+        MARGIN_WITH_ADDITIONS
+    };
+    let round_s = margin * elapsed.as_secs_f64() / played as f64;
+    let affordable = (TIME_MAX.as_secs_f64() / round_s) as usize;
+    let rounds = for_most_rules
+        .next_multiple_of(50)
+        .min(ROUNDS_MAX)
+        .min(affordable)
+        .max(2 * played);
+    Some(NextSearch {
+        rounds,
+        minutes: (round_s * rounds as f64 / 60.0).ceil().max(1.0) as u64,
+        faults: faults.into_iter().collect(),
+        node_count: node_counts.into_iter().max(),
+    })
 }
 
 #[cfg(test)]
@@ -119,7 +97,7 @@ mod tests {
             }),
             ..Coverage::default()
         }));
-        NextSearch::after(&report, Duration::from_secs(seconds), &rules)
+        next_search(&report, Duration::from_secs(seconds), &rules)
     }
 
     #[test]

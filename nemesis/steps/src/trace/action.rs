@@ -12,8 +12,7 @@ use super::{Operation, Request, SavePlace};
 pub(crate) const WRITES_PER_KEY: usize = 4;
 
 /// What the harness does in a step.
-// A trace refers to nodes and messages by index. A step file has names and patterns instead. `trace.json` has the
-// skipped fields in other places; see `stored.rs`.
+// A trace refers to nodes and messages by index. A step file has names and patterns instead.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", tag = "do")]
 pub enum Action<Node = usize, Message = usize> {
@@ -29,12 +28,11 @@ pub enum Action<Node = usize, Message = usize> {
         /// The node that gets the request.
         node: Node,
     },
-    /// A new client calls any function on any key of the round. `calls` has the operation.
+    /// A new client calls any function on any key of the round.
     Call {
         /// The node that gets the request.
         node: Node,
         /// The request.
-        #[serde(skip)]
         operation: Operation,
     },
     /// Clients write many times, one after another, while the messages among some nodes arrive.
@@ -42,7 +40,6 @@ pub enum Action<Node = usize, Message = usize> {
         /// The node that gets the requests.
         node: Node,
         /// The connected nodes, beginning with `node`.
-        #[serde(skip)]
         among: Vec<Node>,
         /// The offset of the first key.
         key: u64,
@@ -57,7 +54,6 @@ pub enum Action<Node = usize, Message = usize> {
         /// The node that gets the request.
         node: Node,
         /// The request.
-        #[serde(skip)]
         request: Request<Node>,
     },
     /// A message arrives.
@@ -81,8 +77,8 @@ pub enum Action<Node = usize, Message = usize> {
     Wait {
         /// The node whose timers fire.
         node: Node,
-        /// Unless this is empty, the timers of all these nodes fire; see [`Action::wait_among`].
-        #[serde(skip)]
+        /// Unless this is empty, the timers of all these nodes fire, and `node` is the node that ended the wait.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
         among: Vec<Node>,
         /// The longest time that may pass, in milliseconds.
         limit_ms: u64,
@@ -105,7 +101,6 @@ pub enum Action<Node = usize, Message = usize> {
         /// The node that saves.
         node: Node,
         /// The awaited call. An earlier hold of the node is completed first, in a separate step.
-        #[serde(skip)]
         place: SavePlace,
     },
     /// The held call of a node completes. If the node has not reached the place, the harness stops waiting for that.

@@ -27,7 +27,7 @@ pub struct Call {
     pub ended: Option<usize>,
     /// The outcome so far.
     pub outcome: Outcome,
-    /// The process of the call in the history. Absent if the call sent no first request, and in the records of older versions.
+    /// The process of the call in the history. Absent if the call sent no first request, or the process is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<u64>,
     /// Whether the call has failed because its condition did not hold, as a compare-and-set can.
@@ -56,7 +56,8 @@ impl Attempt {
 }
 
 /// The request of a call.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "StepOperation")]
 pub struct Operation {
     /// The function in the history.
     pub function: String,

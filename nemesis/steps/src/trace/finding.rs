@@ -1,23 +1,12 @@
 //! What a round can end in: a violation, a crash or a stall. The search, replay and shrinking treat them alike.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
-use super::{Action, Trace};
+use super::{Action, Finding, Lag, StallNote, Trace};
 
 /// So many messages in a row are several attempts of a proposer, or of a leader that repairs a follower.
 const LONG_CHAIN: usize = 24;
-
-/// The kind of a finding. A greater kind takes the headline from a lesser kind.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Finding {
-    /// A connected majority completes no update or no read, or a connected member never catches up.
-    Stall,
-    /// A node exits, or cannot start again.
-    Crash,
-    /// The checker rejects the calls.
-    Violation,
-}
 
 /// The exit of a node that no step asked for.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -28,7 +17,7 @@ pub struct Exit {
     /// How the node ended, such as `exit status 1`.
     pub status: String,
     /// The node's panic or failed assertion, without numbers. Exits with the same signature are the same finding.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub signature: String,
 }
 
@@ -42,7 +31,7 @@ pub struct LivenessCheck {
     /// The time after which a stall is suspected, in milliseconds on the nodes' clocks.
     pub span_ms: u64,
     /// Index of the first step after that time, when the check began to confirm the stall.
-    #[serde(skip)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirms_from: Option<usize>,
     /// How long the nodes have run without completing an update, in milliseconds on their clocks.
     pub elapsed_ms: u64,
@@ -59,146 +48,32 @@ pub struct LivenessCheck {
     pub lag: Option<Lag>,
 }
 
-/// A connected member whose lines of `[[node.agreement]]` stay behind the lines of other members.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "MemberLag")]
-pub struct Lag {
-    /// The name of the member.
-    pub node: String,
-    /// The highest position that the member has printed since its last start.
-    pub position: u64,
-    /// The position that two other members have reached.
-    pub others_position: u64,
-}
-
-/// A trace for another process. Unlike a stored trace, it keeps the fields that only shrinking needs.
-#[derive(Debug, Clone)]
-pub struct WholeTrace(pub Trace);
-
-impl Serialize for WholeTrace {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let WholeTrace(trace) = self;
-        let signature = trace.exit.as_ref().map_or("", |exit| &exit.signature);
-        let confirms_from = trace
-            .liveness_check
-            .as_ref()
-            .and_then(|check| check.confirms_from);
-        (trace, signature, confirms_from).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for WholeTrace {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<WholeTrace, D::Error> {
-        let (mut trace, signature, confirms_from): (Trace, _, _) = Deserialize::deserialize(deserializer)?;
-        trace.exit = trace.exit.map(|exit| Exit { signature, ..exit });
-        trace.liveness_check = trace.liveness_check.map(|check| LivenessCheck {
-            confirms_from,
-            ..check
-        });
-        Ok(WholeTrace(trace))
-    }
-}
-
-/// A confirmed stall, as the history records it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct StallNote {
-    /// The names of the connected nodes.
-    pub nodes: Vec<String>,
-    /// The names of the other nodes.
-    pub silent: Vec<String>,
-    /// The function that never succeeded.
-    pub function: String,
-    /// Whether an update has succeeded, so that only reads stall.
-    pub is_of_reads: bool,
-    /// The names of the nodes that no longer count for a majority.
-    pub removed: Vec<String>,
-    /// See [`LivenessCheck::elapsed_ms`].
-    pub elapsed_ms: u64,
-    /// Whether the search has never seen an update succeed, so that stepping itself may be the cause.
-    pub is_doubtful: bool,
-    /// Whether one of the connected nodes had restarted.
-    pub follows_restart: bool,
-    /// Whether several proposers of a decree kept beginning new attempts without waiting.
-    pub is_duel: bool,
-    /// See [`LivenessCheck::lag`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub lag: Option<Lag>,
-}
-
-impl StallNote {
-    /// The kind of the note.
-    pub const NOTE: &str = "stall";
-
+impl Trace {
     /// `None` unless the trace ends in a stall.
-    pub fn of(trace: &Trace, is_doubtful: bool) -> Option<StallNote> {
-        let check = trace.liveness_check.as_ref().filter(|check| check.is_stall)?;
+    pub fn stall_note(&self, is_doubtful: bool) -> Option<StallNote> {
+        let check = self.liveness_check.as_ref().filter(|check| check.is_stall)?;
         let names = |are_connected: bool| {
-            let nodes = (0..trace.nodes.len()).filter(|node| check.nodes.contains(node) == are_connected);
-            nodes.map(|node| trace.nodes[node].clone()).collect()
+            let nodes = (0..self.nodes.len()).filter(|node| check.nodes.contains(node) == are_connected);
+            nodes.map(|node| self.nodes[node].clone()).collect()
         };
-        let call = trace.calls.iter().find(|call| call.started >= check.first_step)?;
+        let call = self.calls.iter().find(|call| call.started >= check.first_step)?;
         Some(StallNote {
             nodes: names(true),
             silent: names(false),
             function: check.awaited_read.as_ref().unwrap_or(&call.function).clone(),
             is_of_reads: check.awaited_read.is_some(),
-            removed: (0..trace.nodes.len())
-                .filter(|&node| trace.has_left(node))
-                .map(|node| trace.nodes[node].clone())
+            removed: (0..self.nodes.len())
+                .filter(|&node| self.has_left(node))
+                .map(|node| self.nodes[node].clone())
                 .collect(),
             elapsed_ms: check.elapsed_ms,
             is_doubtful,
-            follows_restart: check.nodes.iter().any(|&node| trace.has_restarted(node)),
-            is_duel: trace.has_duel(check),
+            follows_restart: check.nodes.iter().any(|&node| self.has_restarted(node)),
+            is_duel: self.has_duel(check),
             lag: check.lag.clone(),
         })
     }
-}
 
-/// Something that the nodes of a stall do again and again. The texts come from the tested system: escape them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", tag = "kind")]
-pub enum Symptom {
-    /// A node prints a line.
-    Output {
-        /// The name of the node.
-        node: String,
-        /// One of the lines.
-        text: String,
-    },
-    /// A node sends a message to another connected node.
-    Message {
-        /// The name of the sender.
-        node: String,
-        /// One of the messages.
-        text: String,
-    },
-    /// No message repeats.
-    Silence,
-}
-
-/// A stall or a crash of the search that is not the finding of the headline, as the history records it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct OtherFinding {
-    /// The name of its step file in the run's directory.
-    pub file: String,
-    /// The names of the stalled nodes, or of the node that has crashed.
-    pub nodes: Vec<String>,
-    /// What sets a stall apart from the earlier stalls. Null for a crash.
-    pub symptom: Option<Symptom>,
-    /// Whether only a further cluster has had the stall. Clusters that run at once have one processor each, which can stall a
-    /// correct program.
-    pub is_unconfirmed: bool,
-}
-
-impl OtherFinding {
-    /// The kind of the note.
-    pub const NOTE: &str = "other-finding";
-}
-
-impl Trace {
     /// What the round has ended in, if anything.
     pub fn finding(&self) -> Option<Finding> {
         if self.is_violation {
@@ -315,7 +190,9 @@ mod tests {
             "messages": Vec::from_iter((0..chain).map(message)),
             "progress_check": {"nodes": [0, 1], "first_step": 0, "span_ms": 1, "elapsed_ms": 1, "is_stall": true},
         });
-        StallNote::of(&serde_json::from_value(trace).unwrap(), false)
+        serde_json::from_value::<Trace>(trace)
+            .unwrap()
+            .stall_note(false)
             .unwrap()
             .is_duel
     }

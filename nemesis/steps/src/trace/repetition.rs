@@ -27,7 +27,7 @@ pub struct Conditions {
     /// Whether the nodes start without the shims of version managers, which would draw from their random bytes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skips_shims: bool,
-    /// How timers fire within a wait. `None` in the records of older versions.
+    /// How timers fire within a wait. `None` if that is unknown; a replay then tries each timing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timing: Option<Timing>,
 }

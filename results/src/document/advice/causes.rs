@@ -1,44 +1,17 @@
-//! Why operations did not succeed. The history records the causes; only for older runs, the texts decide.
+//! Why operations did not succeed. The history records the causes.
 
 use super::options::{Flag, round_down};
-use super::suggestion::{Response, is_not_leader};
+use super::suggestion::is_not_leader;
 use super::{AdviceRow, Run};
 use crate::document::errors::error_pattern;
 use crate::text::{count, counted, visible};
 use evidence::misses::{self, most_frequent};
-use evidence::notes::ConsoleNote;
 pub use history::Cause;
-use history::{History, Operation, Outcome};
+use history::note::ConsoleNote;
+use history::{Operation, Outcome};
 
 /// The suffix of the error "too many open files".
 const EMFILE: &str = "(os error 24)";
-
-/// Why the operation with this number did not succeed.
-pub fn cause_of(history: &History, number: u32) -> Cause {
-    match history.cause(number) {
-        // Only the checker distinguishes a mismatch from other refusals.
-        Some(Cause::Mismatch) => Cause::Reported,
-        Some(cause) => cause,
-        None => {
-            let error = history.errors.get(&number).map_or("", |error| &**error);
-            guess(history.operations[number as usize].outcome, error)
-        }
-    }
-}
-
-/// Guesses the cause for a history that does not record it. An operation without a completion has no error.
-fn guess(outcome: Outcome, error: &str) -> Cause {
-    let has = |words: &[&str]| words.iter().any(|words| error.contains(words));
-    match error {
-        "" if outcome == Outcome::Fail => Cause::Reported,
-        "" | "timed out" | "timed out while connecting" => Cause::TimedOut,
-        _ if error.starts_with("no response ") => Cause::TimedOut,
-        _ if Response::unmatched(error).is_some() => Cause::Unmatched,
-        _ if has(&[", but ", " does not fit the workload", " may be incomplete"]) => Cause::Unreadable,
-        _ if has(&["(os error ", "connection closed", "connection was closed"]) => Cause::NoConnection,
-        _ => Cause::Reported,
-    }
-}
 
 /// An operation that did not succeed.
 #[derive(Clone, Copy)]
@@ -69,7 +42,7 @@ impl<'a> Run<'a> {
         let operations = operations.filter(|(_, operation)| operation.outcome != Outcome::Ok);
         operations.map(move |(number, operation)| {
             let error = history.errors.get(&(number as u32)).map_or("", |error| &**error);
-            let cause = cause_of(history, number as u32);
+            let cause = misses::cause(history, number as u32);
             Miss {
                 number,
                 operation,

@@ -101,7 +101,7 @@ fn only_acknowledges(history: &History, f: &str) -> bool {
         .filter(|it| !it.output.is_null() && it.output != it.input);
     let has_status = |code: i64| successes.clone().all(|it| it.output.as_integer() == Some(code));
     match history::functions::returns(f) {
-        _ if history.has_own_model() => false,
+        _ if history.has_own_model => false,
         Returns::Nothing => {
             [1, 200].into_iter().any(has_status)
                 || others.all(|it| is_applied(&history.values.to_json(it.output)) == Some(true))

@@ -85,16 +85,13 @@ fn faults<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
         let Some(active) = span.active_ns(end_ns) else {
             continue;
         };
-        let name = visible(
-            &run.coverage.names.describe(span, text::fault::beginning),
-            CHARS_MAX,
-        );
+        let name = visible(&text::fault::beginning(&span.fault), CHARS_MAX);
         let evidence: Vec<String> = span
             .evidence
             .iter()
             .map(|text| visible(&run.redaction.apply(text), CHARS_MAX))
             .collect();
-        let kind = run.coverage.names.kind(span);
+        let kind = span.fault.kind();
         for node in span.fault.nodes() {
             let index = run.history.nodes.iter().position(|it| it == node);
             let sort = index.map_or(1000, |index| index as i64 * 10);

@@ -7,7 +7,7 @@ const POSITION_NS: u64 = 1_000_000_000;
 
 /// `line`, `index`, or `event` if the positions in the file are unknown.
 pub fn unit(history: &History) -> &'static str {
-    let lines = history.source_lines();
+    let lines = &history.lines;
     if lines.are_recorded() {
         lines.unit()
     } else {
@@ -16,7 +16,7 @@ pub fn unit(history: &History) -> &'static str {
 }
 
 pub fn position(history: &History, event: u32) -> u64 {
-    history.source_lines().position(event).unwrap_or(event as usize) as u64
+    history.lines.position(event).unwrap_or(event as usize) as u64
 }
 
 /// The unit of the axis of [`with_positions_as_times`]. In a file with times, the lines may have any order.
@@ -55,7 +55,7 @@ pub fn with_positions_as_times(history: &History) -> History {
     let fault_ns = |note: &Note| {
         let Note::Fault(note) = note else { return None };
         let mut actions = history
-            .nemesis_actions()
+            .nemesis_actions
             .iter()
             .filter(|it| it.faults.contains(&note.id));
         // A fault lasts from the request of its first action to the completion of its second.

@@ -90,7 +90,7 @@ fn many_reigns(count: usize) -> Trace {
         steps.extend(vec![json!({"do": "crash", "node": 2, "kind": "kill"}); 10]);
     }
     let fill = steps.len();
-    steps.push(json!({"do": "fill", "node": 0, "key": 0, "count": 4}));
+    steps.push(json!({"do": "fill", "node": 0, "among": [], "key": 0, "count": 4}));
     let write = |value| json!({"node": 0, "function": "write", "argument": value, "started": fill, "ended": fill, "outcome": {"ok": value}});
     let steps = steps
         .iter()

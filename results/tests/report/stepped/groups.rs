@@ -7,7 +7,7 @@ use evidence::coverage::Coverage;
 use results::store::{STEPS_FILE, TRACE_FILE};
 use results::{BlockOptions, Checked, Results, RunDir, final_block, junit_xml, markdown, report_html};
 use serde_json::{Value, json};
-use steps::{FindingGroup, LogLine, OtherFinding};
+use steps::LogLine;
 
 /// `files` are the numbers of the step files, of which 0 is the headline's. The first round is 7 times the first number plus 3.
 fn group(signature: Value, count: usize, files: &[u64]) -> Value {
@@ -54,16 +54,8 @@ fn documents(groups: &[Value], printed: &str, redact: Option<&str>) -> (Results,
     }
     let mut script = Script::decided_twice();
     for group in groups {
-        let other = serde_json::from_value::<FindingGroup>(group.clone())
-            .unwrap()
-            .to_other_finding();
-        let other = other.map(|it| (OtherFinding::NOTE, json!(it)));
-        for (kind, value) in other.into_iter().chain([(FindingGroup::NOTE, group.clone())]) {
-            script.line(
-                2_000,
-                json!({"type": "info", "process": "harness", "f": kind, "value": value}),
-            );
-        }
+        let note = json!({"type": "info", "process": "harness", "f": "finding-group", "value": group});
+        script.line(2_000, note);
     }
     let history = script.history();
     let analysis = checker::check(&history, checker::Model::Decree).unwrap();
@@ -144,7 +136,6 @@ fn every_document_lists_each_group_with_its_count_first_round_and_files() {
         rows[1].sentence.contains("17") && rows[1].sentence.contains("42"),
         "{rows:?}"
     );
-    assert_eq!(results.other_findings.len(), 2);
     let cases = Vec::from_iter(junit.split("<testcase name=\"similar findings").skip(1));
     let fails = |case: &&str| case.split("</testcase>").next().unwrap().contains("<failure");
     assert_eq!(Vec::from_iter(cases.iter().map(fails)), [true, true, true, false]);

@@ -144,51 +144,11 @@ fn documents_with_notes(notes: &[(&str, Value)]) -> (Results, String, String) {
     documents(&script.phase(3_000, "tear-down").history(), Value::Null)
 }
 
-fn other_stall(text: &str, is_unconfirmed: bool) -> (&'static str, Value) {
-    let symptom = json!({"kind": "output", "node": "n3", "text": text});
-    let stall = json!({"file": "other-steps-1.json", "nodes": ["n1", "n3"], "symptom": symptom, "is_unconfirmed": is_unconfirmed});
-    (steps::OtherFinding::NOTE, stall)
-}
-
 #[test]
-fn other_findings_are_listed_with_their_doubts_and_limits() {
-    let words = |block: &str| Vec::from_iter(block.split_whitespace()).join(" ");
-    let (results, block, page) = documents_with_notes(&[other_stall("<b>full", false)]);
-    let stall =
-        "with steps in other-steps-1.json: a stall of n1 and n3, in which n3 keeps printing \"<b>full\".";
-    assert!(words(&block).contains(&format!("Also found, {stall}")), "{block}");
-    assert!(
-        !block.contains("confirmed") && !block.contains("many stalls"),
-        "{block}"
-    );
-    assert_eq!(results.other_findings[0].file, "other-steps-1.json");
-    let link = page.find("href=\"#other-findings\">1 other finding<").unwrap();
-    assert!(link < page.find("id=\"counterexample\"").unwrap());
-    assert!(page.contains("id=\"other-findings\">Also found") && !page.contains("<b>full"));
-
-    let search = (
-        steps::SearchReport::NOTE,
-        json!({"rounds": 1, "has_too_many_stalls": true}),
-    );
-    let block = words(&documents_with_notes(&[other_stall("<b>full", true), search]).1);
-    assert!(
-        block.contains(&format!("Not confirmed, {stall} It did not recur")),
-        "{block}"
-    );
-    assert!(
-        block.contains("the search stopped looking for more") && !block.contains("Also found"),
-        "{block}"
-    );
-}
-
-#[test]
-fn a_secret_at_the_end_of_a_quoted_symptom_is_redacted_before_the_quote_is_cut() {
-    let text = format!("{} hunter2hunter2", "x".repeat(150));
-    let mut results = documents_with_notes(&[other_stall(&text, false)]).0;
-    let block = |results: &Results| final_block(results, None, BlockOptions::PLAIN);
-    assert!(block(&results).contains("hunter2"));
-    results.redact(results::Redaction::parse("hunter2hunter2").unwrap());
-    assert!(!block(&results).contains("hunter2"), "{}", block(&results));
+fn the_summary_says_that_the_search_stopped_looking_for_stalls() {
+    let search = ("search", json!({"rounds": 1, "has_too_many_stalls": true}));
+    let block = Vec::from_iter(documents_with_notes(&[search]).1.split_whitespace()).join(" ");
+    assert!(block.contains("the search stopped looking for more"), "{block}");
 }
 
 /// The documents of a valid run with a search, and with one operation of 2 ms under timed faults.
@@ -201,10 +161,7 @@ fn searched_and_timed() -> (Results, String, String) {
         {"rule": "restarts", "plan": "restart", "gap": {"reason": "no kills", "remedy": "add `kill`"}},
         {"rule": "copies", "gap": {"reason": "it needs UDP"}},
     ]);
-    for (kind, value) in [
-        (steps::SearchReport::NOTE, search),
-        (steps::Coverage::NOTE, rules),
-    ] {
+    for (kind, value) in [("search", search), ("coverage", rules)] {
         script.line(
             2_000,
             json!({"type": "info", "process": "harness", "f": kind, "value": value}),

@@ -14,7 +14,7 @@ struct Lock {
 
 /// For each operation, whether it was refused because the lock was, or may have been, held.
 pub fn of_held_locks(history: &History) -> Vec<bool> {
-    if history.has_own_model() {
+    if history.has_own_model {
         return vec![false; history.operations.len()];
     }
     let is_job = crate::counts_jobs(history);

@@ -79,7 +79,7 @@ pub fn find(
             seconds(gap.to_ns),
             count(gap.begun)
         );
-        SetAside::new(table::UNPROVEN_GAP, text)
+        table::set_aside(table::UNPROVEN_GAP, text)
     });
     (if unproven.is_none() { judged } else { 0 }, gaps, unproven)
 }

@@ -68,5 +68,5 @@ pub fn set_aside(failovers: &[LateFailover]) -> Option<SetAside> {
         seconds(to_ns - from_ns),
         seconds(*from_ns)
     );
-    Some(SetAside::new(table::LATE_FAILOVER, text).times(periods.len()))
+    Some(table::set_aside(table::LATE_FAILOVER, text).times(periods.len()))
 }

@@ -31,7 +31,7 @@ struct Expanded {
 /// Replaces every `drain` by dequeues. Leaves the history unchanged if it is not a queue history, or if a
 /// drain returns something other than a list.
 pub fn expand(history: &mut History) {
-    let Some(drain) = history.function("drain").filter(|_| !history.has_own_model()) else {
+    let Some(drain) = history.function("drain").filter(|_| !history.has_own_model) else {
         return;
     };
     let is_queue = history
@@ -45,7 +45,7 @@ pub fn expand(history: &mut History) {
         return;
     };
     let mut operations = expand_operations(history, &drains);
-    let events = renumber_events(&mut operations, &mut history.setup.lines);
+    let events = renumber_events(&mut operations, &mut history.lines);
     operations.sort_by_key(|expanded| expanded.operation.invoke);
     let mut errors = std::mem::take(&mut history.errors);
     let redelivered = std::mem::take(&mut history.redelivered);

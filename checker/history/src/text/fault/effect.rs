@@ -70,6 +70,9 @@ impl fmt::Display for ClockEffect {
         match *self {
             ClockEffect::Offset { ms } => write!(f, "clock {ms:+} ms"),
             ClockEffect::Strobe { ms, period_ms } => write!(f, "clock {ms:+} ms every other {period_ms} ms"),
+            ClockEffect::MonotonicRate { per_mille } => {
+                write!(f, "{} (monotonic too)", ClockEffect::Rate { per_mille })
+            }
             ClockEffect::Rate { per_mille } => {
                 write!(f, "clock at {:.3} of its rate", per_mille as f64 / 1000.0)
             }

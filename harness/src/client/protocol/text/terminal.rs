@@ -12,7 +12,9 @@ use crate::process::mutex::lock;
 use crate::recorder::Recorder;
 use cluster::{Cluster, LinePattern, LogMatch, NodeState};
 use descriptor::{Operations, TextOperation, TextResponse};
-use evidence::notes::ConsoleNote;
+use history::Note;
+use history::note::ConsoleNote;
+use nemesis::Journal;
 use serde_json::Value;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -86,7 +88,7 @@ fn note(recorder: &Recorder, node: &str, line: Option<String>, is_answered: bool
         line: line.map(|line| protocols::secret::mask(&line).into_owned()),
         is_answered,
     };
-    recorder.note_extension(ConsoleNote::NOTE, &note);
+    recorder.note(Note::Console(note));
 }
 
 /// The terminal of one process of a node.

@@ -3,9 +3,11 @@
 
 use super::ClusterStepper;
 use crate::run::stepped::round::Purpose;
-use evidence::{SetAside, crashes, table};
+use evidence::{crashes, table};
+use history::Note;
 use history::exit::{ExitRecord, NodeExit};
 use history::text::{listed, visible};
+use nemesis::Journal;
 use steps::{Action, HeldCall, StepFile};
 
 /// No watchdog objects to a shorter save.
@@ -28,8 +30,8 @@ impl ClusterStepper<'_> {
                 "{} exited while a stepped round delayed it in {call}: {how}",
                 exit.node
             );
-            let entry = SetAside::new(table::DISK_EXIT, text).at([exit.node]);
-            recorder.note_extension(SetAside::NOTE, &entry.about(format!("held save, {how}")));
+            let entry = table::set_aside(table::DISK_EXIT, text).at([exit.node]);
+            recorder.note(Note::SetAside(entry.about(format!("held save, {how}"))));
             self.given_up.insert(node);
         }
     }
@@ -75,7 +77,7 @@ impl ClusterStepper<'_> {
             self.round.step_files.push((file, step_file.to_json()));
             self.jump_files += 1;
         }
-        let entry = SetAside::new(table::SERVED_AFTER_JUMP, text);
-        self.recorder().note_extension(SetAside::NOTE, &entry);
+        let entry = table::set_aside(table::SERVED_AFTER_JUMP, text);
+        self.recorder().note(Note::SetAside(entry));
     }
 }

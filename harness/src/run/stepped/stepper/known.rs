@@ -53,7 +53,7 @@ impl ClusterStepper<'_> {
     /// Keeps the round as a stall, so that a replay of its steps ends with the whole check.
     pub(super) fn keep_known_stall(&mut self, check: &LivenessCheck) {
         let mut found = self.found();
-        found.round.0.liveness_check = Some(LivenessCheck {
+        found.round.liveness_check = Some(LivenessCheck {
             is_stall: true,
             ..check.clone()
         });

@@ -12,6 +12,7 @@ use crate::run::stepped::stepper::ClusterStepper;
 use crate::ui::log;
 use anyhow::Result;
 use cluster::Site;
+use history::Note;
 use results::RunDir;
 use results::store::CLUSTERS_DIR;
 use serde::Serialize;
@@ -131,8 +132,12 @@ fn reply<T: Serialize>(
     stepper: &ClusterStepper<'_>,
     socket: &UnixStream,
 ) {
-    // Exits are findings, which only the first cluster records.
-    round.lines.retain(|line| !matches!(line, Line::Note(..)));
+    // Exits are findings, which only the first cluster records. The numbers of clients hold only within one cluster.
+    round.lines.retain(|line| match line {
+        Line::Note(_, Note::ClientEnd { .. } | Note::ExtraAnswer { .. }) => false,
+        Line::Note(_, note) => note.source() == "harness",
+        Line::Invocation(_) | Line::Completion { .. } => true,
+    });
     let reply = Reply {
         result,
         round,

@@ -2,7 +2,7 @@
 
 use crate::recorder::Recorder;
 use cluster::{Cluster, NodeState};
-use history::{Fault, FaultName, FaultStep, Note};
+use history::{Fault, FaultStep, Note};
 use nemesis::{Journal, Schedule};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -104,10 +104,6 @@ impl Journal for Observer {
         };
         self.recorder.note(note);
         self.steps.send_modify(|steps| steps.extend(step));
-    }
-
-    fn name_fault(&self, name: &FaultName) {
-        self.recorder.name_fault(name);
     }
 
     fn operations(&self) -> u64 {

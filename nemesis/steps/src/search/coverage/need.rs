@@ -1,16 +1,7 @@
 //! What the situation of a rule needs of the run or of the system, and how a user can provide it.
 
-use super::Gap;
+use super::{Addition, Gap};
 use crate::stepper::Options;
-
-/// A change of the command line that makes further situations possible.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Addition {
-    /// An item for `--nemesis`.
-    Fault(&'static str),
-    /// A value for `--node-count`.
-    Nodes(usize),
-}
 
 /// What a rule or a plan needs of the run or of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Coverage, Gap, MORE_ROUNDS, Need};
+use super::{Coverage, Gap, Need};
 use crate::saves::Saves;
 use crate::search::merge::{Merge, merge_fields};
-use crate::search::report::counted;
 use crate::stepper::Options;
 use crate::trace::{Hold, SavePlace, Trace};
+use history::text::counted;
 
 /// The name and the text of each rule, and its rounds. The benchmark has no mutant that saves, so these are not calibrated.
 const RULES: [(&str, &str, usize); 2] = [
@@ -86,7 +86,7 @@ impl SaveRounds {
                     additions: Some(Vec::new()),
                     ..Gap::new(
                         &format!("not tried at {count}, such as {}", first.phrase()),
-                        MORE_ROUNDS,
+                        Gap::MORE_ROUNDS,
                     )
                 });
             } else if !is_about_crashes

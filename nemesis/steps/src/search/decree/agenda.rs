@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 use super::plans::{PLANS, SearchPlan};
 use super::recognise::{Profile, Recognition};
 use super::trials::Trials;
+use crate::search::SearchReport;
 use crate::search::coverage::Need;
 use crate::search::merge::{Merge, merge_fields};
-use crate::search::report::SearchReport;
+use crate::search::report::add_plan;
 use crate::stepper::Options;
 
 /// After the first pass over the plans, one in this many rounds repeats a plan, and one is unstructured.
@@ -195,7 +196,8 @@ impl Agenda {
         if report.protocol.is_some() {
             for plan in &PLANS {
                 let obstacle = self.obstacle(plan, options, profile);
-                report.add_plan(
+                add_plan(
+                    report,
                     plan.name,
                     obstacle,
                     self.trials.is_reached(plan.name),

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use super::round::Round;
 use crate::search::Played;
-use crate::search::report::Protocol;
+use crate::search::Protocol;
 use experiment::Finding;
 
 /// The progress of the recognition.

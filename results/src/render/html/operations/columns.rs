@@ -76,7 +76,7 @@ pub fn columns(history: &History, numbers: &[u32], line_of: &[u16], strings: &mu
     }
     let has_column = |column: &Column| match column.name {
         HELD => !held.is_empty(),
-        POSITION => history.source_lines().are_recorded(),
+        POSITION => history.lines.are_recorded(),
         _ => true,
     };
     Columns {

@@ -91,7 +91,7 @@ pub fn scene(
     if view_context.window.has_steps {
         scene["stepped"] = true.into();
     }
-    if history.source_lines().are_recorded() {
+    if history.lines.are_recorded() {
         scene["unit"] = untimed::unit(history).into();
         scene["clientNames"] = client_names(history, &selection.numbers);
     }

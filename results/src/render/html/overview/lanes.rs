@@ -13,8 +13,8 @@ use crate::log_file::noted_line;
 use crate::render::html::axis::Axis;
 use crate::render::html::svg::{Svg, text_width};
 use crate::text::{names, visible};
+use evidence::coverage::Coverage;
 use evidence::coverage::quorum::reached;
-use evidence::coverage::{Coverage, FaultNames};
 use history::timeline::{FaultSpan, exits, primary_claims};
 use history::{Fault, History, Note, Outcome};
 use indexmap::IndexSet;
@@ -78,7 +78,7 @@ pub fn faults(history: &History, coverage: &Coverage, window: Window) -> Vec<Lan
             .faults
             .iter()
             .filter(|span| span.fault.nodes().contains(&node.as_str()));
-        spans.extend(faults.filter_map(|span| fault_span(history, &coverage.names, span, index, end_ns)));
+        spans.extend(faults.filter_map(|span| fault_span(history, span, index, end_ns)));
         for (start_ns, _, status) in exits(history).filter(|(_, exited, _)| *exited == node.as_str()) {
             // The timed faults begin on new nodes.
             if window.skipped > 0 && start_ns < window.range.0 {
@@ -105,16 +105,10 @@ pub fn faults(history: &History, coverage: &Coverage, window: Window) -> Vec<Lan
 }
 
 /// How a fault appears on the lane of a node that it affects. `None` if it was never active.
-fn fault_span(
-    history: &History,
-    fault_names: &FaultNames,
-    span: &FaultSpan,
-    index: usize,
-    end_ns: u64,
-) -> Option<LaneSpan> {
+fn fault_span(history: &History, span: &FaultSpan, index: usize, end_ns: u64) -> Option<LaneSpan> {
     let (fault, nodes, node) = (&span.fault, &history.nodes, &history.nodes[index]);
     let mut shown = LaneSpan {
-        kind: fault_names.kind(span).to_owned(),
+        kind: fault.kind().to_owned(),
         flaps: fault.flap().is_some(),
         ..LaneSpan::new(
             index,
@@ -151,9 +145,6 @@ fn fault_span(
             crate::text::fault::what_befell(fault).unwrap_or("stopped")
         );
         shown.period = span.stopped_ns(history, node, end_ns)?;
-    }
-    if let Some((title, _)) = fault_names.turns(span) {
-        shown.title = title;
     }
     Some(shown)
 }

@@ -22,8 +22,6 @@ const PARTITION_LABEL_MIN: f64 = 40.0;
 /// A fault within the time range of the drawing.
 struct Shape<'a> {
     fault: &'a Fault,
-    /// The action of a fault that is not built in.
-    action: Option<&'a str>,
     description: String,
     left: f64,
     width: f64,
@@ -84,7 +82,7 @@ impl Drawing<'_> {
             let Some(active) = active.filter(|(start, end)| *end >= from_ns && *start <= to_ns) else {
                 continue;
             };
-            let shape = self.shape(coverage, span, active);
+            let shape = self.shape(span, active);
             if let Fault::Partition {
                 shape: name,
                 sides,
@@ -115,7 +113,7 @@ impl Drawing<'_> {
                     let stopped = span.stopped_ns(history, node, u64::MAX).unwrap_or(active);
                     self.stopped_node(
                         lane,
-                        &self.shape(coverage, span, stopped),
+                        &self.shape(span, stopped),
                         &if self.has_times {
                             duration(&span.fault, stopped)
                         } else {
@@ -128,13 +126,12 @@ impl Drawing<'_> {
         labels
     }
 
-    fn shape<'c>(&self, coverage: &'c Coverage, span: &'c FaultSpan, period: (u64, u64)) -> Shape<'c> {
+    fn shape<'c>(&self, span: &'c FaultSpan, period: (u64, u64)) -> Shape<'c> {
         let (left, width) = self.axis.extent(period, 1.5);
         let marks = [" unfelt", " ?", " · no effect observed"];
         Shape {
             fault: &span.fault,
-            action: coverage.names.action(span),
-            description: coverage.names.describe(span, text::fault),
+            description: text::fault(&span.fault),
             left,
             width,
             unconfirmed: if span.confirmed() || crate::document::FaultRow::is_unmeasured(self.history, span) {
@@ -156,7 +153,7 @@ impl Drawing<'_> {
             Fault::Pause { .. } => ("paused", "‖"),
             _ => ("down", "✕"),
         };
-        let state = shape.action.unwrap_or(node_state(shape.fault));
+        let state = node_state(shape.fault);
         let in_full = format!("{} {state} · {duration}", lane.name);
         self.svg.rect(
             &shape.class(class),
@@ -206,13 +203,9 @@ impl Drawing<'_> {
             [left, bottom - 5.0, shape.width, 4.0],
             &title,
         );
-        let built_in = text::fault::action(shape.fault);
+        let action = text::fault::action(shape.fault);
         let lefts = |width: f64| vec![left + 4.0, right - width - 4.0, right + 4.0];
-        note(
-            &shape.label(shape.action.unwrap_or(&built_in)),
-            lefts,
-            bottom - 20.0,
-        )
+        note(&shape.label(&action), lefts, bottom - 20.0)
     }
 
     /// Hatches the lanes of both sides, with edges at the start and end. If the two sides are groups of adjacent

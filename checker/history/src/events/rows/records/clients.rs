@@ -66,7 +66,7 @@ impl Clients {
     pub fn assign(self, parsed: &mut Parsed, are_processes: bool) -> Vec<u64> {
         let history = &mut parsed.history;
         // The processes so far were provisional.
-        history.setup.client_names.clear();
+        history.client_names.clear();
         let operations = &mut history.operations;
         let mut order: Vec<usize> = (0..operations.len()).collect();
         order.sort_by_key(|index| {

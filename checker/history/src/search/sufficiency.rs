@@ -1,6 +1,7 @@
 //! Decides whether a search has sufficed. The search's budget, `doctor`, the evidence rules and the headline all ask here.
 
-use super::report::{LogReport, RuleTotals, SearchReport, counted};
+use super::report::{LogReport, RuleTotals, SearchReport};
+use crate::text::counted;
 
 /// The fewest rounds that show that a search holds no message, and that it compares too few decisions.
 const ROUNDS_WITHOUT_MESSAGES: usize = 3;
@@ -63,7 +64,7 @@ impl Sufficiency {
 }
 
 impl SearchReport {
-    /// Also judges the stored report of an earlier version.
+    /// Without numbers of rules, the plans count as rules.
     pub fn sufficiency(&self) -> Sufficiency {
         if let Some(shortfall) = self.shortfall() {
             let patience = match shortfall {

@@ -1,14 +1,11 @@
-//! An entry in the record of the evidence that was set aside.
-//!
-//! Read next: [`set_aside`](crate::set_aside) for the whole record, [`table::EXCUSES`] for the reasons.
+//! An entry in the record of the evidence that a run has set aside.
 
-use crate::table::{self, Weight};
-use history::text::{times, visible};
+use crate::text::{times, visible};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Observations that count neither for nor against the system.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SetAside {
     /// Stable name of the reason, such as `mixed-line`.
     pub excuse: String,
@@ -26,21 +23,6 @@ pub struct SetAside {
 }
 
 impl SetAside {
-    /// The kind of the note.
-    pub const NOTE: &str = "set-aside";
-
-    /// One observation. `excuse` is a name of [`table::EXCUSES`], and `text` a clause, which may quote the tested system.
-    pub fn new(excuse: &str, text: impl Into<String>) -> SetAside {
-        SetAside {
-            excuse: excuse.to_owned(),
-            is_doubt: table::excuse(excuse).is_none_or(|it| it.weight == Weight::Doubt),
-            nodes: Vec::new(),
-            subject: String::new(),
-            count: 1,
-            text: text.into(),
-        }
-    }
-
     /// Names the nodes that the observation concerns.
     pub fn at(mut self, nodes: impl IntoIterator<Item = impl Into<String>>) -> SetAside {
         self.nodes = nodes.into_iter().map(Into::into).collect();
