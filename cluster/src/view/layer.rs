@@ -189,18 +189,19 @@ fn pin_all<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Vec<(&'a Path, Owned
 fn make_read_only(mount_point: &Path) -> io::Result<()> {
     // An ordinary user has to keep the other flags of the mount.
     let locked = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
-    let remount = statvfs(mount_point).and_then(|found| {
-        let flags = MsFlags::from_bits_truncate(found.flags().bits()) & locked;
-        let flags = flags | MsFlags::MS_REMOUNT | MsFlags::MS_BIND | MsFlags::MS_RDONLY;
-        mount(NONE, mount_point, NONE, flags, NONE)
-    });
-    match remount {
-        Err(error @ (Errno::EPERM | Errno::EBUSY)) => Err(io::Error::other(format!(
+    // Programs cannot reach such a mount either.
+    let Ok(found) = statvfs(mount_point) else {
+        return Ok(());
+    };
+    let flags = MsFlags::from_bits_truncate(found.flags().bits()) & locked;
+    let flags = flags | MsFlags::MS_REMOUNT | MsFlags::MS_BIND | MsFlags::MS_RDONLY;
+    match mount(NONE, mount_point, NONE, flags, NONE) {
+        // The path is no mount point: another mount hides this one, or it has just gone.
+        Ok(()) | Err(Errno::EINVAL | Errno::ENOENT) => Ok(()),
+        Err(error) => Err(io::Error::other(format!(
             "cannot make {} read-only: {error}",
             shown(mount_point)
         ))),
-        // Another mount hides this one, or programs cannot reach it either.
-        _ => Ok(()),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Chooses how a cluster keeps its programs from the user's files.
 
-use crate::error::{Context, Error};
+use crate::error::{Context, Error, failure};
 use crate::network::{Backend, CLIENT, Network};
 use crate::sandbox::has_own_mounts;
 use crate::tracer::paths::Copies;
@@ -49,6 +49,11 @@ impl Method {
             Backend::Proxy if network.router(CLIENT).is_some() => copies(),
             Backend::Messages if has_own_mounts() => Ok(Method::Mounts),
             Backend::Messages if has_tracer() => copies(),
+            // These nodes have no descriptor that could allow the real files.
+            Backend::Messages if !crate::probe::has_guard() => Err(failure!(
+                "the nodes could change your files, because this machine has no namespaces, ptrace or seccomp notifications; \
+                 use a machine or a container that has one of them"
+            )),
             Backend::Proxy | Backend::Messages => Ok(Method::Guard),
         }
     }
