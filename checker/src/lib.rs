@@ -93,9 +93,9 @@ pub use verdict::diagnosis::{
 pub use verdict::error::CheckError;
 pub use verdict::kind::{Family, Kind, Scope};
 pub use verdict::label::Label;
-pub use verdict::sentence::{EXPECTED, Span, SpanKind};
+pub use verdict::sentence::{Span, SpanKind, expectation};
 pub use verdict::severity::{Finding, Severity};
-pub use verdict::stored::{expected_rule, kind_name};
+pub use verdict::stored::kind_name;
 pub use verdict::{elements, guarantees};
 
 #[doc(hidden)]

@@ -72,7 +72,7 @@ pub fn check_run(
         }
         None => check(imported, settings)?,
     };
-    run.results.replays = Replays::sum(&directory.replays(), &run.results.reason.code);
+    run.results.replays = Replays::sum(&directory.replays(), run.results.finding_code());
     run.results
         .add_log_excerpts(&run.history, &run.analysis, &run.coverage, directory.path());
     run.results.add_data_files(directory.path());

@@ -473,30 +473,27 @@ fn in_the_checker_only_the_models_name_a_function() {
 fn violations_are_not_classified_by_the_text_of_their_code_or_sentence() {
     let test =
         r"\.(starts_with|ends_with|strip_prefix|strip_suffix|trim_start_matches|r?split(_once)?|contains)\(";
-    let pattern = format!(
-        r#"\bcode{test}|\b(sentence|rule\.value){test}"|{test}(checker::)?(EXPECTED\)|"Expected)|expected_rule\("#
-    );
+    let pattern = format!(r#"\bcode{test}|\b(sentence|remark|algorithm|rule\.value){test}"|{test}"Expected"#);
     let pattern = Regex::new(&pattern).expect("the pattern is valid");
     for line in [
         r#"code.ends_with(".lost")"#,
-        "it.starts_with(checker::EXPECTED)",
+        r#"it.starts_with("Expected: ")"#,
         r#"sentence.starts_with("A")"#,
         r#"rule.value.starts_with("no ")"#,
-        "expected_rule(sentence)",
+        r#"remark.starts_with("The")"#,
     ] {
         assert!(pattern.is_match(line), "{line}");
     }
     let found = [
         matching_lines("checker/src", &["verdict/stored.rs"], &pattern),
         matching_lines("checker/evidence/src", &[], &pattern),
-        // `ViolationRow::rule` reads the rule from `results.json`, which has no field for it.
-        matching_lines("results/src", &["document/violation/display.rs"], &pattern),
+        matching_lines("results/src", &["document/migration.rs"], &pattern),
         matching_lines("harness/src", &[], &pattern),
     ];
     assert_eq!(
         found.concat(),
         [""; 0],
-        "use `checker::Kind::of` or `ViolationRow::rule` instead"
+        "use `checker::Kind::of` or `ViolationRow::expected` instead"
     );
 }
 

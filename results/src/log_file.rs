@@ -75,12 +75,7 @@ fn parse_line(line: &[u8]) -> Option<(u64, String)> {
 
 /// Formats a log line that was recorded in the history the way log excerpts show it.
 pub fn noted_line(line: &str) -> String {
-    visible(&without_escaped_codes(line), LINE_CHARS_MAX)
-}
-
-/// Removes the colours and tabs of a recorded line. Older runs have stored them as visible escapes.
-pub fn without_escaped_codes(line: &str) -> String {
-    without_terminal_codes(&line.replace(r"\u{1b}", "\u{1b}").replace(r"\u{9}", "\t"))
+    visible(&without_terminal_codes(line), LINE_CHARS_MAX)
 }
 
 #[cfg(test)]

@@ -274,7 +274,8 @@ impl Redaction {
         let mut redacted = analysis.clone();
         for violation in &mut redacted.violations {
             self.sentence(&mut violation.sentence, &mut violation.spans);
-            violation.detail.iter_mut().for_each(|text| self.text(text));
+            let texts = violation.detail.iter_mut().chain(&mut violation.rule);
+            texts.for_each(|text| self.text(text));
             for reason in &mut violation.reasons {
                 self.sentence(&mut reason.sentence, &mut reason.spans);
                 self.text(&mut reason.short);

@@ -23,42 +23,17 @@ pub enum Writer {
     Writing,
 }
 
-/// Facts about a run that come from `options.json` rather than from the history.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct RunFacts {
-    /// Planned length of the main phase.
-    pub time_limit_s: Option<f64>,
-    /// Whether the nodes were left running after the final reads (`--leave-db-running`).
-    pub leaves_nodes_running: bool,
-    /// Whether the run got as far as its verdict.
-    pub is_complete: bool,
-}
-
-impl RunFacts {
-    /// Adds the tear-down phase to the history of a run that finished and left its nodes running. Earlier
-    /// versions did not record that phase, so the run would look as if it had been cut off.
-    pub fn add_last_phase(&self, history: &mut History) {
-        let was_left = self.leaves_nodes_running && self.is_complete;
-        if was_left && last_phase(history) == Some(Phase::Final) {
-            history
-                .notes
-                .push((history.end_ns(), Note::Phase(Phase::TearDown)));
-        }
-    }
-}
-
 /// Checks that the run finished. `None` for a history without the phases of a run, which was not
 /// written by this harness.
 pub(crate) fn run_finished(
     history: &History,
     analysis: &Analysis,
-    run: Option<&RunFacts>,
+    time_limit_s: Option<f64>,
     coverage: &Coverage,
     writer: Writer,
 ) -> Option<Rule> {
     let last = last_phase(history)?;
-    let was_left_running = last == Phase::Final && run.is_none() && final_reads_completed(history);
-    if last == Phase::TearDown || was_left_running {
+    if last == Phase::TearDown {
         return Some(match FinalResponses::new(history) {
             Some(responses) => answered(history, analysis, &responses),
             None => without_final_ops(history, analysis, coverage),
@@ -72,8 +47,7 @@ pub(crate) fn run_finished(
         Phase::SetUp => format!("{subject} before its main phase"),
         Phase::Run => {
             let lasted_s = seconds(coverage.main_ns.1.saturating_sub(coverage.main_ns.0));
-            let limit = run.and_then(|run| run.time_limit_s);
-            let of_limit = limit.map_or(String::new(), |limit_s| format!(" of {limit_s}"));
+            let of_limit = time_limit_s.map_or(String::new(), |limit_s| format!(" of {limit_s}"));
             let missing = if coverage.kinds.is_empty() {
                 "its final reads"
             } else {
@@ -166,17 +140,4 @@ fn missed_by_interrupt(history: &History) -> Option<&'static str> {
                 .then_some("the search had enough rounds for a verdict"),
         }
     }
-}
-
-/// Whether none of the final reads is still open. Earlier versions wrote no tear-down phase for runs that
-/// left their nodes running. Without `options.json`, this is the only way to distinguish such runs from runs
-/// that were cut off; see [`RunFacts::add_last_phase`].
-fn final_reads_completed(history: &History) -> bool {
-    let phases = timeline::phases(history);
-    let from_ns = phases.last().map_or(0, |(_, start_ns, _)| *start_ns);
-    let mut reads = history
-        .operations
-        .iter()
-        .filter(|operation| operation.start_ns >= from_ns);
-    reads.all(|read| read.end_ns != u64::MAX)
 }

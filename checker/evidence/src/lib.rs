@@ -47,7 +47,7 @@ pub use crashes::{Crash, crashes};
 pub use elements::missing;
 pub use failed_restarts::{exit_records, failed_restart, failed_restarts};
 pub use faults::{CONFIRMED as FAULTS_CONFIRMED, unhealed_fault};
-pub use finished::{RunFacts, Writer};
+pub use finished::Writer;
 pub use groups::{TRACE_FILE, finding_groups};
 pub use history::note::{Fallback, LoopbackCall, OperatorNote, SetAside};
 pub use operator::futile_operator_requests;
@@ -65,13 +65,13 @@ use history::{History, Phase};
 
 /// Checks all rules of evidence that concern a history.
 ///
-/// Rules about faults need a run that requested faults. `run` is `None` for a history that was not
-/// written by this harness, and `writer` tells whether the run is still in progress.
+/// Rules about faults need a run that requested faults. `time_limit_s` is the planned length of the main phase, if it
+/// is known, and `writer` tells whether the run is still in progress.
 pub fn rules(
     history: &History,
     analysis: &Analysis,
     coverage: &Coverage,
-    run: Option<&RunFacts>,
+    time_limit_s: Option<f64>,
     writer: Writer,
 ) -> Vec<Rule> {
     let is_stepped = history.setup.first_stepped_key.is_some();
@@ -79,7 +79,13 @@ pub fn rules(
     let mut rules = vec![checker_finished(analysis)];
     rules.extend(has_main_phase.then(|| operations::every_function_worked(history, coverage)));
     rules.extend(operations::nothing_answered(history));
-    rules.extend(finished::run_finished(history, analysis, run, coverage, writer));
+    rules.extend(finished::run_finished(
+        history,
+        analysis,
+        time_limit_s,
+        coverage,
+        writer,
+    ));
     rules.extend(rounds::findings_confirmed(history));
     rules.extend(rounds::steps_fit(history));
     rules.extend(rounds::steps_repeated(history));

@@ -6,7 +6,7 @@
 use crate::exit::ExitRecord;
 use crate::fault::ClockEffect;
 use crate::search::{Symptom, stall_phrase};
-use crate::text::{line, listed};
+use crate::text::{line, listed, without_terminal_codes};
 use crate::{Cause, Fault, History, Note, notes, timeline};
 use serde::Deserialize;
 
@@ -89,6 +89,19 @@ pub(crate) fn apply(history: &mut History, former_notes: Vec<FormerNote>) {
     if notes!(history, ExitRecord).next().is_none() {
         add_failed_restarts(history);
     }
+    for (_, note) in &mut history.notes {
+        let lines = match note {
+            Note::PrimaryLog { line, .. } => std::slice::from_mut(line),
+            Note::ExitRecord(exit) => &mut exit.fatal_lines[..],
+            _ => continue,
+        };
+        lines.iter_mut().for_each(|it| *it = without_escaped_codes(it));
+    }
+}
+
+/// Removes the colours and tabs that the first releases stored as visible escapes in a line of a node.
+pub fn without_escaped_codes(line: &str) -> String {
+    without_terminal_codes(&line.replace(r"\u{1b}", "\u{1b}").replace(r"\u{9}", "\t"))
 }
 
 fn include_monotonic_clock(history: &mut History, id: u32) {

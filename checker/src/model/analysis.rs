@@ -43,9 +43,6 @@ impl Analysis {
     pub const VIOLATIONS_MAX: usize = 100;
     /// Maximum number of violations that are also checked against weaker consistency models.
     pub const WEAKER_MAX: usize = 5;
-    /// The end of [`Stats::algorithm`] if the operations of some process overlap because their times are equal, and
-    /// the check cannot keep them in order, for example at its step limit. They then count as concurrent.
-    pub const EQUAL_TIMES_CONCURRENT: &str = ", with equal times concurrent";
 
     /// Property of a valid history, such as "linearizable" or "regular".
     pub fn property(&self) -> &'static str {

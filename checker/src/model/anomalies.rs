@@ -124,7 +124,7 @@ pub(crate) fn violation(history: &History, anomaly: Anomaly, others: usize) -> V
     let from = history.operations.len();
     let mut violation = parts::violation(key, anomaly.kind.code, &anomaly.sentence, &operations, from);
     violation.detail.extend(others_sentence(others));
-    violation.detail.push(sentence::expectation(anomaly.rule));
+    violation.rule = Some(sentence::rule(anomaly.rule));
     violation
 }
 

@@ -104,9 +104,9 @@ pub(crate) fn add_hint<'a>(violations: impl Iterator<Item = &'a mut Violation>, 
             reason.sentence.push_str(&hint);
             reason.spans.extend_from_slice(&spans);
         }
-        match violation.detail.last_mut() {
-            // A summary shows only the reasons and the expectation, which is the last line.
-            Some(expectation) if violation.reasons.is_empty() => expectation.push_str(&hint),
+        match violation.rule.as_mut().or(violation.detail.last_mut()) {
+            // A summary shows only the reasons and the rule.
+            Some(last) if violation.reasons.is_empty() => last.push_str(&hint),
             _ => violation.detail.push(hint.trim_start().to_owned()),
         }
     }

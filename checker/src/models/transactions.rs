@@ -157,7 +157,7 @@ fn violation(history: &History, anomaly: &Anomaly) -> Violation {
         history.operations.len(),
     );
     violation.detail.extend(others_sentence(anomaly.others));
-    violation.detail.push(sentence::expectation(&rule(anomaly)));
+    violation.rule = Some(sentence::rule(&rule(anomaly)));
     let edges = anomaly.edges.iter();
     violation.reasons = edges.map(|edge| reason(history, anomaly, edge)).collect();
     violation.shrink.verified = true;

@@ -13,7 +13,7 @@ use super::free_updates::{FreeUpdates, ReachedState};
 use super::shrink::{Core, free, relaxation, shrink, shrink_within};
 use super::{local, parts, verify};
 use crate::search::calls::{select, with_unknown_outcome};
-use crate::verdict::sentence::{expectation, response};
+use crate::verdict::sentence::response;
 use crate::{BrokenOrder, Budget, CallOf, SequentialSpec, Shrink, ShrinkEnd, Violation};
 use reasons::REASONED_MAX;
 use rustc_hash::FxHashSet;
@@ -158,7 +158,9 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         let orders = self.orders();
         let frontier = orders.is_empty().then(|| self.longest_prefix()).flatten();
         Violation {
-            detail: self.detail(&originals, &rule),
+            detail: self.detail(&originals),
+            rule: (self.subject.states_rule && !rule.is_empty())
+                .then(|| crate::verdict::sentence::rule(&rule)),
             reasons: self.reasons(frontier.as_ref().map_or(&orders, |it| &it.next)),
             frontier,
             orders,
@@ -176,9 +178,9 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
     }
 
-    /// Describes the operations, and states the violated rule as an expectation. For a large core, only the
-    /// last operations are described, since the search had placed the earlier ones.
-    fn detail(&self, originals: &[&CallOf<S>], rule: &str) -> Vec<String> {
+    /// Describes the operations. For a large core, only the last operations are described, since the search had placed
+    /// the earlier ones.
+    fn detail(&self, originals: &[&CallOf<S>]) -> Vec<String> {
         let skipped = originals.len().saturating_sub(DESCRIBED_MAX);
         let mut detail = Vec::new();
         if skipped > 0 {
@@ -186,9 +188,6 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
         let described = originals.iter().enumerate().skip(skipped);
         detail.extend(described.map(|(index, call)| self.subject.describe_call(self.spec, index, call)));
-        if self.subject.states_rule && !rule.is_empty() {
-            detail.push(expectation(rule));
-        }
         detail
     }
 

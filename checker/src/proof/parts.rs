@@ -24,6 +24,7 @@ pub fn violation(key: u32, code: &'static str, sentence: &str, core: &[u32], fro
         sentence,
         spans,
         detail: Vec::new(),
+        rule: None,
         reasons: Vec::new(),
         orders: Vec::new(),
         frontier: None,

@@ -70,7 +70,7 @@ fn an_exported_counterexample_writes_the_initial_value() {
     let violation = &analysis.violations[0];
     assert_eq!(violation.code, "register.missed-update");
     let held = |line: &String| line.contains("At first, key 1 held 0.");
-    assert!(violation.detail.iter().any(held), "{violation:#?}");
+    assert!(violation.sentences().iter().any(held), "{violation:#?}");
     let events = model
         .counterexample_events(&history, &Settings::default(), violation)
         .unwrap();
@@ -182,7 +182,11 @@ fn transactions_start_with_the_given_value() {
             "{error}"
         );
 
-        let hint = |transactions: &[&str]| check(transactions, None).unwrap().violations[0].detail.join(" ");
+        let hint = |transactions: &[&str]| {
+            check(transactions, None).unwrap().violations[0]
+                .sentences()
+                .join(" ")
+        };
         assert!(
             hint(&[first, second]).contains("is valid if registers initially hold 0: pass `--initial 0`")
         );

@@ -81,6 +81,9 @@ impl KeyCounts {
 pub struct Stats {
     /// Name of the algorithm. If several were used, lists each with the number of objects that it decided.
     pub algorithm: String,
+    /// Whether the operations of some process overlap because their times are equal, and the check could not keep them in
+    /// order, for example at its step limit. They then count as concurrent.
+    pub has_concurrent_equal_times: bool,
     /// Number of operations of the largest object.
     pub largest_key_ops: usize,
     /// Peak memory of the largest search, in bytes; 0 if no search was needed.
@@ -103,9 +106,10 @@ pub struct Violation {
     pub sentence: String,
     /// The parts of `sentence`; joined, they are the sentence.
     pub spans: Vec<Span>,
-    /// Sentences that name clients, nodes and times. The last one states the broken rule, after
-    /// [`EXPECTED`](crate::EXPECTED).
+    /// Sentences that name clients, nodes and times.
     pub detail: Vec<String>,
+    /// The broken rule, as the end of a sentence: `a decree is decided once.` `None` if no single rule is broken.
+    pub rule: Option<String>,
     /// Operations that contradict each other, in the order of their invocations. No order of them
     /// is legal, even if every other operation may take effect at any time or never.
     pub core: Vec<CoreOperation>,
@@ -127,6 +131,14 @@ pub struct Violation {
     pub possible: Option<PossibleStates>,
     /// For a violation in a subscription: the received events next to the changes in the store.
     pub stream: Option<Stream>,
+}
+
+impl Violation {
+    /// The details, followed by the broken rule as an [`expectation`](crate::expectation).
+    pub fn sentences(&self) -> Vec<String> {
+        let expectation = self.rule.as_deref().map(crate::expectation);
+        self.detail.iter().cloned().chain(expectation).collect()
+    }
 }
 
 /// The events that a subscription received around a violation, next to the changes in the store.

@@ -30,13 +30,15 @@ pub enum SpanKind {
     Operation,
 }
 
-/// The beginning of the sentence that states the rule which a violation breaks.
-pub const EXPECTED: &str = "Expected: ";
+/// Formats a [`Violation::rule`](crate::Violation::rule) as an expectation: `Expected: all nodes return the latest value.`
+/// Without the prefix, a rule printed below its violation would read like a statement of fact.
+pub fn expectation(rule: &str) -> String {
+    format!("Expected: {rule}")
+}
 
-/// Formats a rule as an expectation: `Expected: all nodes return the latest value.` Without the prefix, a
-/// rule printed below its violation would read like a statement of fact.
-pub(crate) fn expectation(rule: &str) -> String {
-    format!("{EXPECTED}{}", unmarked(&lower_first(rule)))
+/// Turns a sentence into a [`Violation::rule`](crate::Violation::rule).
+pub(crate) fn rule(sentence: &str) -> String {
+    unmarked(&lower_first(sentence))
 }
 
 /// A clause or name for the middle of a sentence: "the lock" for "The lock".

@@ -5,7 +5,7 @@
 //! --test sentences golden` to add the sentences. Then review them.
 
 use crate::script::{analysis, proven};
-use checker::{EXPECTED, Model, Verdict};
+use checker::{Model, Verdict, expectation};
 
 use std::path::Path;
 
@@ -27,11 +27,7 @@ fn sentences(case: &str) -> String {
     assert!(violation.sentence.len() <= 110, "{}", violation.sentence);
     let mut sentences = vec![format!("{}: {}", violation.code, violation.sentence)];
     sentences.extend(violation.reasons.into_iter().map(|reason| reason.sentence));
-    let rule = violation
-        .detail
-        .into_iter()
-        .filter(|line| line.starts_with(EXPECTED));
-    sentences.extend(rule);
+    sentences.extend(violation.rule.as_deref().map(expectation));
     sentences.join("\n") + "\n"
 }
 

@@ -96,11 +96,7 @@ fn check_foreign(
             // As in Jepsen, unless its test has `:negative-balances? true`.
             imported.history.promises.overdraft = Some(false);
         }
-        let mut run = verdict::check(imported, None, settings, Writer::Gone, watch)?;
-        if run.is_log {
-            decrees::describe_log(&mut run);
-        }
-        Ok(run)
+        verdict::check(imported, None, settings, Writer::Gone, watch)
     };
     let alternatives = std::mem::take(&mut imported.alternatives);
     let run = check_reading(imported, settings, watch)?;

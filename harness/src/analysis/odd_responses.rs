@@ -2,8 +2,7 @@
 //! its outcome counts as unknown, and a single malformed response does not prevent checking the rest.
 //!
 //! In files from other tools, many malformed responses more likely mean that the file was misread, which is
-//! an error, and so is a file that is valid only without them. Current runs record these outcomes as unknown
-//! themselves, but runs of earlier versions did not.
+//! an error, and so is a file that is valid only without them.
 
 use checker::{MalformedResponse, Model, Settings};
 use history::import::{is_interruption, map_option};

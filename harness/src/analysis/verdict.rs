@@ -24,8 +24,8 @@ pub fn check(
 ) -> Result<RunAnalysis> {
     let (mut history, mut remarks, lines) = (imported.history, imported.remarks, imported.lines);
     let info = directory.and_then(RunDir::info);
-    if let Some(info) = &info {
-        info.facts().add_last_phase(&mut history);
+    results::document::migration::complete_history(&mut history, info.as_ref());
+    if info.is_some() {
         history.forget_source_lines();
     }
     let model = model_choice::choose(requested, &history, &lines)?;
@@ -73,6 +73,7 @@ pub fn check(
         coverage: &coverage,
         strictness,
         writer,
+        is_log: imported.is_log,
     });
     let redaction = results.redaction().clone();
     let remarks = remarks.iter().map(|remark| redaction.apply(remark).into_owned());
@@ -102,8 +103,7 @@ fn review(
     let mut remarks = Vec::from_iter(odd_responses::unchecked(history, model));
     model_choice::refuse_versions(history, analysis)?;
     remarks.extend(model_choice::unchecked_subscriptions(history, model));
-    let algorithm = &analysis.stats.algorithm;
-    if algorithm.ends_with(Analysis::EQUAL_TIMES_CONCURRENT) {
+    if analysis.stats.has_concurrent_equal_times {
         remarks.push(EQUAL_TIMES_REMARK.to_owned());
     }
     remarks.extend(refuse_ambiguous_order(

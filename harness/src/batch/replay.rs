@@ -41,8 +41,11 @@ pub fn arguments(run: &RunDir, info: &RunInfo, part: Part) -> Result<Vec<String>
         .with_context(|| format!("cannot replay {shown}: its path is not UTF-8"))?;
     let (own_args, node_args) = split(argv);
     let mut arguments = without(own_args, &FAULT_FLAGS);
-    if arguments.iter().any(|word| word == "--maelstrom") {
-        arguments = with_maelstrom_defaults(arguments, info);
+    for (flag, value) in results::document::migration::implied_flags(info) {
+        if flag == "--nodes" {
+            arguments = without(&arguments, &["--node-count"]);
+        }
+        arguments.extend([flag.to_owned(), value]);
     }
     match part {
         Part::Operations => arguments.extend(["--nemesis", "none"].map(str::to_owned)),
@@ -50,32 +53,9 @@ pub fn arguments(run: &RunDir, info: &RunInfo, part: Part) -> Result<Vec<String>
     }
     if part == Part::Faults {
         arguments = without(&arguments, &["--seed"]);
-    } else if !arguments.iter().any(|word| word == "--seed") {
-        // Older runs store the seed only in the `seed` field, not in the command line.
-        arguments.extend(["--seed".to_owned(), info.seed.to_string()]);
     }
     arguments.extend_from_slice(node_args);
     Ok(arguments)
-}
-
-/// Makes the defaults of a run with `--maelstrom` explicit. Earlier versions had other defaults and
-/// other node names.
-fn with_maelstrom_defaults(mut arguments: Vec<String>, info: &RunInfo) -> Vec<String> {
-    const OLD_DEFAULTS: [(&str, &str); 3] = [
-        ("--rate", "5000"),
-        ("--concurrency", "12n"),
-        ("--client-timeout", "1s"),
-    ];
-    if !info.nodes.is_empty() {
-        arguments = without(&arguments, &["--node-count", "--nodes"]);
-        arguments.extend(["--nodes".to_owned(), info.nodes.join(",")]);
-    }
-    for (flag, value) in OLD_DEFAULTS {
-        if !arguments.iter().any(|word| word == flag) {
-            arguments.extend([flag, value].map(str::to_owned));
-        }
-    }
-    arguments
 }
 
 /// Returns the system that a stored command line names, with its index. Runs write it right after

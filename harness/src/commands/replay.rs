@@ -84,7 +84,7 @@ fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
         run: &run,
         id: &info.id,
         arguments: &arguments,
-        code: &results.reason.code,
+        code: results.finding_code(),
         program: info.program_file.as_ref(),
         is_verbose,
         part,

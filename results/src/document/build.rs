@@ -37,6 +37,8 @@ pub struct Checked<'a> {
     pub strictness: Strictness,
     /// Whether the run is still in progress.
     pub writer: Writer,
+    /// Whether the history is the log of a decree, whose operations have no times and no outcomes.
+    pub is_log: bool,
 }
 
 impl Results {
@@ -58,6 +60,7 @@ impl Results {
             coverage,
             strictness: Strictness::Strict,
             writer: Writer::Gone,
+            is_log: false,
         })
     }
 
@@ -72,8 +75,8 @@ impl Results {
             strictness,
             ..
         } = checked;
-        let run = info.map(RunInfo::facts);
-        let mut rules = evidence::rules(history, analysis, coverage, run.as_ref(), checked.writer);
+        let time_limit_s = info.and_then(RunInfo::time_limit_s);
+        let mut rules = evidence::rules(history, analysis, coverage, time_limit_s, checked.writer);
         rules.extend(availability::rule(info, history));
         let set_aside = evidence::set_aside::all(history, analysis.model, diagnoses, coverage);
         rules.extend(evidence::set_aside::rule(&set_aside));

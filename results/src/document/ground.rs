@@ -1,6 +1,6 @@
 //! The view of the conclusion that all outputs match on.
 
-use super::{Failure, Finding, FindingKind, Outcome, Results};
+use super::{Failure, Finding, Outcome, Results};
 use crate::text::line;
 use evidence::{SetAside, table};
 
@@ -44,12 +44,6 @@ impl Results {
     /// Whether the harness may have caused the findings, because the machine has no namespaces.
     pub(super) fn has_machine_limit(&self) -> bool {
         self.conclusion.has_failed(table::MACHINE_LIMIT)
-    }
-
-    /// The first finding, if the run has its steps.
-    pub fn stepped_finding(&self) -> Option<FindingKind> {
-        let first = self.conclusion.findings.first()?;
-        (first.is_stepped && self.steps.is_some()).then_some(first.kind)
     }
 
     /// Explains the list of [`set_aside_items`](Results::set_aside_items).

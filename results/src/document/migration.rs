@@ -6,10 +6,13 @@
 
 use super::advice::STANDSTILL;
 use super::reason::{FINDING, RULES_STATED_IN_FULL, Subject};
-use super::{Certainty, Failure, Finding, FindingKind, Outcome, Results, RunInfo, SCHEMA, TRACE_SCHEMA};
+use super::{
+    Certainty, Failure, Finding, FindingKind, Outcome, Results, RunInfo, SCHEMA, TRACE_SCHEMA, ViolationRow,
+};
 use evidence::conclusion::failed_rules;
 use evidence::{agreement, crashes};
-use history::migration::OtherFinding;
+use history::migration::{OtherFinding, SCHEMA_V1, without_escaped_codes};
+use history::{History, Note, Phase, timeline};
 use serde::Deserialize;
 use serde::de::Error;
 use serde_json::{Value, json};
@@ -57,6 +60,8 @@ pub(super) fn results(json: &[u8]) -> serde_json::Result<Results> {
             .remarks
             .extend(others.iter().flatten().map(OtherFinding::remark));
     }
+    let rows = results.violations.iter_mut();
+    rows.chain(&mut results.steps_violation).for_each(restore_rule);
     results.restore_conclusion();
     Ok(results)
 }
@@ -75,6 +80,7 @@ fn objects(list: Option<&mut Value>) -> impl Iterator<Item = &mut serde_json::Ma
 }
 
 /// Version 1 has the nodes of an action beside it, and its request or its place only in the list of calls or holds.
+/// Its log lines can have colours.
 fn complete_actions(trace: &mut Value) {
     let [calls, operator_calls, holds] = ["calls", "operator_calls", "holds"].map(|list| {
         let items = trace[list].as_array().into_iter().flatten();
@@ -82,6 +88,11 @@ fn complete_actions(trace: &mut Value) {
     });
     for (index, step) in (0..).zip(objects(trace.get_mut("steps"))) {
         let waiting = step.remove("waiting").unwrap_or(json!([]));
+        for line in objects(step.get_mut("log")) {
+            if let Some(Value::String(text)) = line.get_mut("text") {
+                *text = without_escaped_codes(text);
+            }
+        }
         let Some(Value::Object(action)) = step.get_mut("action") else {
             continue;
         };
@@ -109,8 +120,54 @@ fn complete_actions(trace: &mut Value) {
     }
 }
 
+/// Adds what only `options.json` can tell about a history of version 1: a run that left its nodes running has no tear-down
+/// phase, so it would look as if it had been cut off. Without the options, closed final reads are the only sign.
+pub fn complete_history(history: &mut History, info: Option<&RunInfo>) {
+    let is_old = history.header.as_ref().is_some_and(|it| it.schema == SCHEMA_V1);
+    let Some((Phase::Final, from_ns, _)) = timeline::phases(history).pop().filter(|_| is_old) else {
+        return;
+    };
+    let has_finished = match info {
+        // The load is only stored at the end of a run.
+        Some(info) => info.is_set("leave_db_running") && info.environment.load_max.is_some(),
+        None => {
+            let mut operations = history.operations.iter();
+            operations.all(|it| it.start_ns < from_ns || it.end_ns != u64::MAX)
+        }
+    };
+    if has_finished {
+        history
+            .notes
+            .push((history.end_ns(), Note::Phase(Phase::TearDown)));
+    }
+}
+
+/// The flags that a replay adds to the stored command line. The first releases did not write the seed, and had other defaults
+/// and node names for `--maelstrom`. `--nodes` takes the place of `--node-count`.
+pub fn implied_flags(info: &RunInfo) -> Vec<(&'static str, String)> {
+    let has = |flag: &str| info.argv.iter().take_while(|it| *it != "--").any(|it| it == flag);
+    let mut flags = vec![("--seed", info.seed.to_string())];
+    if has("--maelstrom") {
+        flags.extend((!info.nodes.is_empty()).then(|| ("--nodes", info.nodes.join(","))));
+        let defaults = [
+            ("--rate", "5000"),
+            ("--concurrency", "12n"),
+            ("--client-timeout", "1s"),
+        ];
+        flags.extend(defaults.map(|(flag, value)| (flag, value.to_owned())));
+    }
+    flags.retain(|(flag, _)| !has(flag));
+    flags
+}
+
+/// Version 1 has the broken rule only among the sentences.
+fn restore_rule(row: &mut ViolationRow) {
+    let rule = row.detail.iter().find_map(|it| it.strip_prefix("Expected: "));
+    row.expected = rule.map(str::to_owned);
+}
+
 impl Results {
-    /// Restores the first finding and the weaknesses from the codes, if the document lacks them.
+    /// Restores the findings and the weaknesses from the codes, if the document lacks them.
     fn restore_conclusion(&mut self) {
         let is_missing = self.conclusion.findings.is_empty() && self.conclusion.weaknesses.is_empty();
         if !is_missing || matches!(self.verdict, Outcome::Valid | Outcome::Error) {
@@ -155,6 +212,19 @@ impl Results {
                     FindingKind::Crash | FindingKind::Stall | FindingKind::UnmetRequirement => is_in_steps,
                 },
             }));
+        if let Some(first) = self
+            .conclusion
+            .findings
+            .first()
+            .filter(|it| it.kind == FindingKind::Violation)
+        {
+            let certainty = first.certainty;
+            let finding =
+                |it: &ViolationRow| Finding::new(FindingKind::Violation, certainty, &it.code, &it.sentence);
+            self.conclusion
+                .findings
+                .extend(self.violations.iter().skip(1).map(finding));
+        }
         let strictness = self.run.as_ref().map(RunInfo::strictness).unwrap_or_default();
         let mut failed = failed_rules(&self.coverage.evidence, strictness);
         failed.retain(|rule| !self.conclusion.has_failed(&rule.rule));
@@ -179,7 +249,9 @@ mod tests {
 
     #[test]
     fn the_actions_of_version_1_get_their_data_and_version_2_keeps_it() {
-        let step = |action: Value| json!({"action": action, "elapsed_ms": 0, "log": [], "waiting": [1, 0]});
+        let line = json!({"node": 0, "text": r"\u{1b}[96mleader"});
+        let step =
+            |action: Value| json!({"action": action, "elapsed_ms": 0, "log": [line], "waiting": [1, 0]});
         let place = json!({"call": "rename", "file": "state", "nth": 2});
         let request = json!({"name": "remove", "member": 1});
         let old = json!({
@@ -202,6 +274,7 @@ mod tests {
             attempt: Attempt::First,
         };
         assert_eq!(read.steps[0].action.among(), [1, 0]);
+        assert_eq!(read.steps[0].log[0].text, "leader");
         assert_eq!(read.steps[1].action, Action::Call { node: 1, operation });
         assert_eq!(json!(read.steps[2].action)["request"], request);
         assert_eq!(json!(read.steps[3].action)["place"], place);

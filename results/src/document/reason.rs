@@ -2,9 +2,9 @@
 
 use super::spans::{SpanRow, spans};
 use super::violation::weaker::still;
-use super::{Checked, FaultRow, Finding, FindingKind, Ground, Outcome, Results, core_operations};
+use super::{Checked, FaultRow, Finding, FindingKind, Ground, Outcome, Results};
 use crate::text::{self, count, counted};
-use checker::{Analysis, Capability, Violation};
+use checker::{Analysis, Capability};
 use evidence::conclusion::is_root_cause;
 use evidence::coverage::Coverage;
 use evidence::table::CHECKER_FINISHED;
@@ -118,7 +118,12 @@ fn of_finding(
     let mut detail = Vec::new();
     match finding.kind {
         FindingKind::Violation => {
-            return with_crash(of_violation(results, checked, finding), checked, crashes);
+            let mut reason = of_violation(results, checked, finding);
+            let crash = crashes
+                .first()
+                .map(|it| text::line(&format!("{}.", it.sentence())));
+            reason.detail.splice(..0, crash);
+            return reason;
         }
         FindingKind::Disagreement => {
             return ReasonGiven::new(
@@ -276,7 +281,29 @@ fn of_valid_run(results: &Results, checked: Checked<'_>) -> ReasonGiven {
         1 => sentence += " But 1 doubt remains.",
         doubts => sentence += &format!(" But {} remain.", counted(doubts, "doubt")),
     }
-    ReasonGiven::new("none", "", &sentence, detail)
+    let of_log = checked.is_log.then(|| log_sentence(history)).flatten();
+    ReasonGiven::new("none", "", &of_log.unwrap_or(sentence), detail)
+}
+
+/// The headline of a valid log, whose operations are linearizable only because they all overlap.
+fn log_sentence(history: &History) -> Option<String> {
+    let decisions = history
+        .operations
+        .iter()
+        .filter(|it| !it.output.is_null())
+        .count();
+    let all = format!(
+        "{} on {}",
+        text::all_of(decisions, "decision"),
+        counted(history.keys.len(), "decree")
+    );
+    Some(match (decisions, history.setup.own_values) {
+        (0, _) => return None,
+        (1, true) => "The log has only one decision.".to_owned(),
+        (1, false) => "The only decision has a proposed value.".to_owned(),
+        (_, true) => format!("{all} agree."),
+        (_, false) => format!("{all} agree, and have proposed values."),
+    })
 }
 
 /// The headline for a failed restart:
@@ -357,46 +384,6 @@ fn stall_advice(stall: &steps::StallNote) -> String {
     sentences.join(" ")
 }
 
-/// Mentions the first crash after the violation. If a crash that shows a bug may have caused the violation, that
-/// crash becomes the headline instead. Any other exit does not make a run invalid, so it cannot be the reason.
-fn with_crash(mut reason: ReasonGiven, checked: Checked<'_>, crashes: &[Crash]) -> ReasonGiven {
-    let Some(first) = crashes.first() else {
-        return reason;
-    };
-    let mut bugs = crashes.iter().filter(|crash| crash.is_bug);
-    let cause = bugs.find(|crash| may_cause(checked.history, &checked.analysis.violations[0], crash));
-    let mut sentence = text::line(&format!("{}.", cause.unwrap_or(first).sentence()));
-    if cause.is_some() {
-        std::mem::swap(&mut reason.sentence, &mut sentence);
-        reason.spans.clear();
-        reason.subject = (cause == Some(first)).then_some(Subject::Crash);
-    }
-    reason.detail.insert(0, sentence);
-    reason
-}
-
-/// Whether all operations of a violation began after a crash, and the node was serving again by the last of
-/// them. The node may then have lost state.
-fn may_cause(history: &History, violation: &Violation, crash: &Crash) -> bool {
-    let starts = || core_operations(history, violation).map(|operation| operation.start_ns);
-    let (Some(first_ns), Some(last_ns)) = (starts().min(), starts().max()) else {
-        return false;
-    };
-    // Each round begins with new nodes.
-    let key = history.keys.get(violation.key as usize);
-    if history.setup.rounds || key.is_some_and(|key| history.setup.is_stepped(*key)) {
-        return false;
-    }
-    let crashed_ns = crash.at_ns[0];
-    let mut later = history.operations.iter();
-    crashed_ns < first_ns
-        && later.any(|operation| {
-            (crashed_ns..=last_ns).contains(&operation.start_ns)
-                && operation.outcome == history::Outcome::Ok
-                && history.node_name(operation) == Some(&crash.node)
-        })
-}
-
 fn of_violation(results: &Results, checked: Checked<'_>, finding: &Finding) -> ReasonGiven {
     let (history, analysis, diagnoses) = (checked.history, checked.analysis, checked.diagnoses);
     let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.property());
@@ -410,7 +397,7 @@ fn of_violation(results: &Results, checked: Checked<'_>, finding: &Finding) -> R
         None => (violation, findings_sentence(analysis)),
     };
     let mut detail = Vec::from_iter(summary.is_some().then(|| violation.sentence.clone()));
-    detail.extend(shown.detail.iter().cloned());
+    detail.extend(shown.sentences());
     detail.extend(evidence::missing(analysis).map(|missing| format!("{missing}.")));
     detail.extend(still(history, violation, diagnoses));
     detail.extend(match (keys.invalid, keys.valid) {

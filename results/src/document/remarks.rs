@@ -20,7 +20,9 @@ pub fn all(results: &Results, checked: Checked<'_>, crashes: &[Crash]) -> Vec<St
             .filter(|_| results.advice.is_empty())
             .map(|call| format!("Warning: {}", text::visible(&format!("{call}."), 800))),
         time_limit_remark(analysis),
-        ignored_rules_remark(history, checked.strictness, rules).filter(|_| verdict == Outcome::Valid),
+        ignored_rules_remark(history, checked.strictness, rules).filter(|_| {
+            verdict == Outcome::Valid && !(checked.is_log && checked.strictness == Strictness::Off)
+        }),
         results
             .elements
             .as_ref()

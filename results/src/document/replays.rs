@@ -18,7 +18,7 @@ pub struct Replay {
     pub run: String,
     /// Verdict of the replay.
     pub verdict: Outcome,
-    /// The replay's `reason.code`, such as its kind of violation.
+    /// The code of the replay's first finding, such as its kind of violation.
     pub code: String,
 }
 
@@ -29,7 +29,7 @@ impl Replay {
         Replay {
             run: run.map(|run| run.id.clone()).unwrap_or_default(),
             verdict: results.map_or(Outcome::Error, |results| results.verdict),
-            code: results.map_or_else(String::new, |results| results.reason.code.clone()),
+            code: results.map_or("", Results::finding_code).to_owned(),
         }
     }
 }

@@ -7,7 +7,7 @@ use crate::document::crash_points::CrashPoints;
 use crate::document::observations::Observations;
 use crate::redaction::{REDACTED, Redaction, expression_index};
 use crate::text::{command, visible};
-use evidence::{RunFacts, Strictness};
+use evidence::Strictness;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -137,16 +137,6 @@ impl Scenario {
 }
 
 impl RunInfo {
-    /// Facts about the run that the evidence rules need.
-    pub fn facts(&self) -> RunFacts {
-        RunFacts {
-            time_limit_s: self.time_limit_s(),
-            leaves_nodes_running: self.is_set("leave_db_running"),
-            // The load is only stored at the end of a run.
-            is_complete: self.environment.load_max.is_some(),
-        }
-    }
-
     /// Strictness that the run requested with `--evidence`.
     pub fn strictness(&self) -> Strictness {
         let is_requested = |level: &Strictness| Some(level.name()) == self.text("evidence");

@@ -2,7 +2,7 @@
 
 use super::round::{Round, violation_of};
 use super::violation::violation_row;
-use super::{Checked, CrashRow, FindingKind, Results, Subject, ViolationRow};
+use super::{Checked, FindingKind, Results, Subject};
 use crate::redaction::Redaction;
 use crate::story::{self, Story};
 use crate::text::{capitalized, line, visible};
@@ -143,13 +143,6 @@ impl Results {
         Some(line(&format!("{node} {event} ({program}{ending}){message}")))
     }
 
-    /// The steps, and the crash that they end in. Other nodes may have crashed earlier, before the steps began.
-    pub fn stepped_crash(&self) -> Option<(&Trace, &CrashRow)> {
-        let trace = self.steps.as_ref().filter(|trace| !trace.is_violation)?;
-        let node = &trace.nodes[trace.exit.as_ref()?.node];
-        Some((trace, self.crashes.iter().find(|row| row.node == *node)?))
-    }
-
     /// Whether the steps end in an exit that the program may have chosen.
     pub(super) fn may_have_exited_on_purpose(&self) -> bool {
         self.stepped_crash()
@@ -167,17 +160,6 @@ impl Results {
             self.stepped_finding(),
             Some(FindingKind::Violation | FindingKind::Disagreement)
         )
-    }
-
-    /// The first violation as outputs show it: in the steps, if the run has them.
-    pub(crate) fn first_violation(&self) -> Option<&ViolationRow> {
-        self.steps_violation.as_ref().or(self.violations.first())
-    }
-
-    /// The first violation, if it is in the stepped round.
-    pub(crate) fn stepped_violation(&self) -> Option<&ViolationRow> {
-        let is_stepped = self.stepped_finding() == Some(FindingKind::Violation);
-        self.first_violation().filter(|_| is_stepped)
     }
 
     /// The story of the stepped round, whether or not it ends in a violation.

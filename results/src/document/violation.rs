@@ -51,9 +51,11 @@ pub struct ViolationRow {
     /// Parts of `sentence`, with values and operations marked. Absent if they are not known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spans: Vec<SpanRow>,
-    /// Sentences that name clients, nodes and times. The sentence that begins with `Expected:` states the
-    /// violated rule.
+    /// Sentences that name clients, nodes and times. One of them repeats `expected`.
     pub detail: Vec<String>,
+    /// The violated rule, such as `a decree is decided once.` Absent if no single rule is violated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expected: Option<String>,
     /// Start of the counterexample's first operation, and end of its last operation.
     pub window_s: [f64; 2],
     /// In a run with timed rounds, the start of the last operation of the previous round. The nodes were reset
@@ -153,7 +155,8 @@ pub(super) fn violation_row(
         code: violation.code.to_owned(),
         spans: spans(&violation.spans, &sentence),
         sentence,
-        detail: violation.detail.clone(),
+        detail: violation.sentences(),
+        expected: violation.rule.clone(),
         window_s,
         previous_round_s: previous_round_ns(history, violation.key).map(text::seconds),
         edges,

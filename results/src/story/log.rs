@@ -3,8 +3,8 @@
 use super::json::Json;
 use super::log_prefix::LogPrefix;
 use super::{Span, Story, Style, keys, values};
-use crate::log_file::without_escaped_codes;
 use history::exit::Severity;
+use history::text::without_terminal_codes;
 use regex::Regex;
 use std::sync::LazyLock;
 use steps::{LogLine, Trace};
@@ -63,7 +63,7 @@ fn readable(line: &str) -> String {
 
 /// A log line without its colours and the time at its start.
 pub(crate) fn without_timestamp(line: &str) -> String {
-    TIMESTAMP.replace(&without_escaped_codes(line), "").into_owned()
+    TIMESTAMP.replace(&without_terminal_codes(line), "").into_owned()
 }
 
 /// The letters of a log line, without its numbers and punctuation.

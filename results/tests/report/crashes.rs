@@ -38,11 +38,12 @@ fn two_decisions(at_ms: u64, node: &str, status: &str) -> (Results, String, Stri
 const TWICE: &str = "Decree 147 was decided twice: first as 17, then as 42.";
 
 #[test]
-fn a_violation_is_the_headline_unless_a_crash_that_shows_a_bug_may_have_caused_it() {
+fn a_violation_is_the_headline_and_a_crash_follows_it() {
     let segfault = "signal 11 (SIGSEGV)";
     for (at_ms, node, status) in [
         (1_500, "n1", segfault),
         (500, "n5", segfault),
+        (500, "n1", segfault),
         (500, "n1", "exit status 0"),
         (500, "n1", "exit status 1"),
     ] {
@@ -54,12 +55,6 @@ fn a_violation_is_the_headline_unless_a_crash_that_shows_a_bug_may_have_caused_i
         assert!(block.contains(&start), "{block}");
         assert!(page.find("id=\"counterexample\"") < page.find("id=\"crashes\""));
     }
-    let (results, block, _) = two_decisions(500, "n1", segfault);
-    let crash = "n1 crashed 0.5 s after the start: killed by signal 11, segmentation fault.";
-    assert_eq!(results.reason.sentence, crash);
-    assert_eq!(results.reason.code, results.violations[0].code);
-    let start = format!(" INVALID  {crash}\n\n   {TWICE}\n\n   A  client 0 ");
-    assert!(block.contains(&start), "{block}");
 }
 
 #[test]

@@ -64,9 +64,7 @@ fn run(later: &[&str]) -> Script {
 
 fn check_script(script: &Script, info: Option<&RunInfo>, strictness: Strictness, writer: Writer) -> Results {
     let mut history = script.cut_off();
-    if let Some(info) = info {
-        info.facts().add_last_phase(&mut history);
-    }
+    results::document::migration::complete_history(&mut history, info);
     let analysis = checker::check(&history, Model::Decree).unwrap();
     let coverage = Coverage::new(&history);
     Results::of(Checked {
@@ -120,7 +118,7 @@ fn a_finished_run_is_valid() {
     let whole = run(&["heal", "recover", "final", "tear-down"]);
     let results = check_script(&whole, Some(&info), Strictness::Strict, Writer::Writing);
     assert_eq!(results.verdict, Outcome::Valid, "{:?}", results.reason);
-    // With `leave_db_running` there is no tear-down phase, so only `options.json` shows whether the final
+    // In version 1, `leave_db_running` has no tear-down phase, so only `options.json` shows whether the final
     // reads finished.
     let left = run(&["heal", "recover", "final"]);
     let verdict =

@@ -177,6 +177,7 @@ pub fn checked<'a>(
         coverage,
         strictness: evidence::Strictness::Strict,
         writer: evidence::Writer::Gone,
+        is_log: false,
     }
 }
 

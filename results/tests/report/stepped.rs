@@ -183,7 +183,7 @@ fn a_step_with_many_log_lines_shows_the_rare_ones_without_colours() {
         .steps
         .iter_mut()
         .for_each(|step| step.log = ["Received", "{'body':", "Sent"].map(line).into());
-    trace.steps[3].log.push(line(r"\u{1b}[96mBecame\u{9}leader"));
+    trace.steps[3].log.push(line("\u{1b}[96mBecame\tleader"));
     let block = documents(&trace).block;
     assert!(
         block.contains("logs: Became leader (+2 with -v)") && !block.contains("body"),

@@ -89,13 +89,13 @@ fn violation(history: &History, key: u32, read: u32, bounds: &SumBounds, numbers
         .filter(|number| is_read(history, &history.operations[**number as usize]));
     let kind = kinds::IMPOSSIBLE_SUM;
     let mut violation = parts::violation(key, kind.code, &sentence, &[read], numbers.len());
-    violation.detail = vec![
-        format!(
-            "The {} acknowledged additions sum up to {}; with {} of unknown outcome the sum is {expected}.",
-            bounds.acknowledged, bounds.sum, bounds.unknown
-        ),
-        sentence::expectation("Eventually every node returns the sum of all acknowledged additions."),
-    ];
+    violation.detail = vec![format!(
+        "The {} acknowledged additions sum up to {}; with {} of unknown outcome the sum is {expected}.",
+        bounds.acknowledged, bounds.sum, bounds.unknown
+    )];
+    violation.rule = Some(sentence::rule(
+        "Eventually every node returns the sum of all acknowledged additions.",
+    ));
     // The only order of the core: the read after all additions.
     let read = parts::letter(0);
     let order = format!("{read}, after all additions, must return {must}, but returned {was}.");

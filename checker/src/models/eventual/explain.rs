@@ -10,7 +10,6 @@ use super::{
 use crate::model::anomalies::marked;
 use crate::objects::elements::{array_elements, array_text};
 use crate::proof::format::through;
-use crate::verdict::kind::kinds::GENERAL;
 use crate::verdict::sentence;
 use crate::{Diagnoses, Fate, Violation};
 use history::{History, Operation};
@@ -37,11 +36,7 @@ pub(super) fn explain(history: &History, violation: &mut Violation) {
         through(history, missing),
         node(history, read, "a read")
     );
-    // A classified counterexample ends with the rule of a linearizable set.
-    if violation.code != GENERAL.code && violation.possible.is_none() {
-        violation.detail.pop();
-    }
-    violation.detail.push(sentence::expectation(
+    violation.rule = Some(sentence::rule(
         "Eventually every node returns all acknowledged elements.",
     ));
     violation.code = kinds::MISSING.code;

@@ -73,7 +73,7 @@ pub(super) fn violation(
             violation.detail.extend(wording.real_time(real_time));
         }
     }
-    violation.detail.push(sentence::expectation(rule));
+    violation.rule = Some(sentence::rule(rule));
     let reads = |entries: &[Entry]| entries.iter().filter(|entry| entry.is_read).count();
     let all = objects.entries();
     let dropped_reads = reads(&all) - reads(&core);

@@ -58,7 +58,7 @@ pub(crate) fn revise(job: &Job<'_>, analysis: &mut Analysis) -> Result<(), Check
             Ok(order) => return verify::order(&objects, &order, RealTime::Whole),
             Err(failure) if failure.limit.is_none() => objects.entries(),
             Err(_) => {
-                analysis.stats.algorithm += Analysis::EQUAL_TIMES_CONCURRENT;
+                analysis.stats.has_concurrent_equal_times = true;
                 return Ok(());
             }
         },

@@ -40,7 +40,7 @@ pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<Analysi
         let violation = job.check.explain(&found, &operations, &erased, false, &budget);
         let mut violation = violation.map_err(|it| CheckError::disagreement(job.history, found.key, it))?;
         causes.name(&mut violation);
-        violation.detail.push(sentence::expectation(RULE));
+        violation.rule = Some(sentence::rule(RULE));
         let other_reads = job.by_key.get(found.key).len() - operations.len();
         violation.weakened.dropped_reads += other_reads;
         violation.shrink.from += other_reads;
@@ -53,7 +53,7 @@ pub(super) fn decide(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<Analysi
     analysis.undecided = undecided;
     // Regularity knows only real time.
     if has_overlapping_process(job.history) {
-        analysis.stats.algorithm += Analysis::EQUAL_TIMES_CONCURRENT;
+        analysis.stats.has_concurrent_equal_times = true;
     }
     Ok(analysis)
 }

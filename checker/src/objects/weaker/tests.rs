@@ -264,8 +264,7 @@ fn a_violation_of_regularity_states_only_the_rule_of_regularity() {
                 ..Settings::default()
             };
             let violation = model.check(&history, &settings).unwrap().violations.remove(0);
-            let rules = violation.detail.iter().filter_map(|it| crate::expected_rule(it));
-            rules.map(str::to_owned).collect()
+            Vec::from_iter(violation.rule)
         };
         let (usual, regular) = (rules(Consistency::Linearizable), rules(Consistency::Regular));
         assert_eq!((usual.len(), regular.len()), (1, 1), "{model:?}");

@@ -124,6 +124,7 @@ fn parts_are_legal(context: &str, spec: &dyn Spec, history: &History, rng: &mut 
         return;
     }
     let part = Violation {
+        rule: None,
         key: 0,
         code: "",
         spans: Vec::new(),

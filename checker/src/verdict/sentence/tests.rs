@@ -129,6 +129,7 @@ fn texts(violation: &Violation) -> Vec<&str> {
     [&violation.sentence]
         .into_iter()
         .chain(&violation.detail)
+        .chain(&violation.rule)
         .chain(states)
         .chain(order_texts.flatten())
         .chain(reason_texts)

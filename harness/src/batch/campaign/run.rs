@@ -15,7 +15,7 @@ use crate::ui::ci;
 use anyhow::Result;
 use history::Phase;
 use results::document::Certainty;
-use results::store::STEPS_FILE;
+use results::document::FindingData;
 use results::text::line;
 use results::{FindingKind, Outcome, Results, RunDir, Store};
 use std::path::Path;
@@ -154,17 +154,18 @@ fn reason(results: &Results) -> String {
 /// Lists the kinds of violation in a run, each with its smallest counterexample.
 fn violations(results: &Results) -> Vec<ViolationKind> {
     let mut kinds = Vec::new();
-    let findings = results.conclusion.findings.iter().enumerate();
-    for (index, finding) in findings.filter(|(_, it)| it.certainty == Certainty::Proven) {
-        let counterexample = match finding.kind {
-            FindingKind::Violation => {
-                let of_steps = results.steps_violation.as_ref().filter(|_| finding.is_stepped);
-                of_steps.or(results.violations.get(index))
-            }
-            FindingKind::Disagreement | FindingKind::UnmetRequirement => None,
-            // A row has its own fields for these.
-            FindingKind::Crash | FindingKind::Stall => continue,
-        };
+    for FindingData {
+        finding,
+        counterexample,
+        ..
+    } in results.findings()
+    {
+        // A row has its own fields for crashes and stalls.
+        if finding.certainty != Certainty::Proven
+            || matches!(finding.kind, FindingKind::Crash | FindingKind::Stall)
+        {
+            continue;
+        }
         kinds.push(ViolationKind {
             code: finding.code.clone(),
             sentence: line(&finding.sentence),
@@ -180,14 +181,10 @@ fn violations(results: &Results) -> Vec<ViolationKind> {
 /// Lists the crashes in a run, deduplicated by signature.
 fn crashes(results: &Results) -> Vec<ViolationKind> {
     let mut kinds: Vec<ViolationKind> = Vec::new();
-    let stepped = results
-        .conclusion
-        .finding(FindingKind::Crash)
-        .filter(|it| it.is_stepped)
-        .zip(results.stepped_crash());
+    let stepped = results.findings().find_map(|it| Some((it.finding, it.crash?)));
     for crash in &results.crashes {
         let signature = Some(line(&crash.signature));
-        let finding = stepped.filter(|(_, (_, row))| row.signature == crash.signature);
+        let finding = stepped.filter(|(_, row)| row.signature == crash.signature);
         if kinds.iter().all(|known| known.signature != signature) {
             kinds.push(ViolationKind {
                 code: evidence::crashes::CODE.to_owned(),
@@ -213,10 +210,8 @@ fn add_groups(row: &mut RunRow, results: &Results) {
             Signature::Crash { text, .. } => (&mut crashes, evidence::crashes::CODE, Some(line(text))),
             Signature::Stall { .. } => (&mut stalls, super::document::STALL, None),
         };
-        let counterexample = results
-            .steps_violation
-            .as_ref()
-            .filter(|_| group.file() == STEPS_FILE);
+        let finding = results.findings().find(|it| it.group == Some(group));
+        let counterexample = finding.and_then(|it| it.counterexample);
         list.push(ViolationKind {
             code: code.to_owned(),
             sentence: group.short_sentence(),

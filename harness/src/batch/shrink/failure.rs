@@ -30,7 +30,7 @@ pub struct Failure {
 impl Failure {
     /// The failure of a run; `None` if it has none.
     pub fn new(results: &Results) -> Option<Failure> {
-        let code = results.reason.code.clone();
+        let code = results.finding_code().to_owned();
         let is_violation = results.verdict == Outcome::Invalid;
         let is_rule = LIVENESS_RULES.contains(&&*code) || code == crashes::RULE;
         let is_failed_rule = results.verdict == Outcome::Unknown && is_rule;
@@ -49,13 +49,9 @@ impl Failure {
     /// `--fail-fast` ends a run at the first.
     pub fn is_in(&self, results: &Results) -> bool {
         if self.is_violation {
-            let violations = results.violations.iter().map(|row| &row.code);
-            let crashes = results.crashes.iter().filter(|crash| crash.is_bug());
-            let mut others = violations.chain(crashes.map(|crash| &crash.code));
+            let mut findings = results.conclusion.findings.iter();
             return results.verdict == Outcome::Invalid
-                && (is_same_bug(&self.code, &results.reason.code)
-                    || self.code == evidence::agreement::CODE && results.disagreement.is_some()
-                    || others.any(|code| is_same_bug(&self.code, code)));
+                && findings.any(|it| is_same_bug(&self.code, &it.code));
         }
         let mut rules = results.coverage.evidence.iter();
         rules.any(|rule| rule.rule == self.code && !rule.ok)
@@ -198,6 +194,7 @@ pub mod tests {
     use super::super::case::tests::case;
     use super::*;
     use nemesis::PlannedFault;
+    use results::document::{Certainty, Finding};
 
     /// The hints from a run that fails at `violation_ms`, with its faults active as planned.
     pub fn hints_at(violation_ms: u64, case: &Case) -> Hints {
@@ -268,7 +265,8 @@ pub mod tests {
             let history = history::History::default();
             let mut results = Results::error(None, &history, String::new(), Vec::new());
             results.verdict = verdict;
-            code.clone_into(&mut results.reason.code);
+            let finding = Finding::new(FindingKind::Violation, Certainty::Proven, code, "");
+            results.conclusion.findings.push(finding);
             results
         };
         let stale = results("register.stale-read", Outcome::Invalid);

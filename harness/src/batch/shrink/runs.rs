@@ -151,13 +151,13 @@ impl<'a> Runs<'a> {
 
     fn note_other(&mut self, directory: PathBuf, results: Results) {
         let mut known = self.others.iter_mut();
-        if let Some(other) = known.find(|other| other.code == results.reason.code) {
+        if let Some(other) = known.find(|other| other.code == results.finding_code()) {
             other.runs += 1;
             remove(&directory);
             return;
         }
         self.others.push(OtherViolation {
-            code: results.reason.code,
+            code: results.finding_code().to_owned(),
             sentence: results.reason.sentence,
             runs: 1,
             directory,

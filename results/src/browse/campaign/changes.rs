@@ -90,7 +90,7 @@ fn lines(older: &Campaign, newer: &Campaign) -> Vec<Line> {
         .collect()
 }
 
-/// The similar findings in another campaign. Campaigns of earlier versions have only codes and texts.
+/// The similar findings in another campaign. Those without steps have only codes and texts.
 fn find<'a>(campaign: &'a Campaign, wanted: &Finding) -> Option<&'a Finding> {
     let of_kind = campaign.findings.iter().filter(|finding| {
         (&finding.system, &finding.workload) == (&wanted.system, &wanted.workload)

@@ -93,14 +93,9 @@ impl ViolationRow {
         core.any(|member| member.start_ns > 0 || member.end_ns.is_some_and(|end_ns| end_ns > 0))
     }
 
-    /// The violated rule: `a decree is decided once.` `None` if no single rule is violated.
-    pub fn rule(&self) -> Option<&str> {
-        self.detail.iter().find_map(|it| checker::expected_rule(it))
-    }
-
     /// The violated rule as a sentence: `Expected: a decree is decided once.`
     pub fn expectation(&self) -> Option<String> {
-        self.rule().map(|rule| format!("{}{rule}", checker::EXPECTED))
+        self.expected.as_deref().map(checker::expectation)
     }
 
     /// Warns that a smaller counterexample may exist, and says why. Returns `None` if the counterexample is

@@ -2,7 +2,7 @@
 
 use super::stepped::styled_lines;
 use crate::document::groups::{GroupRow, UNCONFIRMED};
-use crate::document::{Results, TRACE_FILE, shown_trace};
+use crate::document::{Results, shown_trace};
 use crate::highlight::span::StyledSpan;
 use crate::run::Run;
 use crate::story::Story;
@@ -36,7 +36,7 @@ pub struct TraceView {
 /// `None` if the run has no groups to list.
 pub fn groups<'a>(run: &Run<'_>, results: &'a Results) -> Option<GroupsView<'a>> {
     let view = |row: &'a GroupRow| {
-        let has_diagram = row.group.trace_file == TRACE_FILE && results.steps.is_some();
+        let has_diagram = row.has_steps_of_run() && results.steps.is_some();
         GroupView {
             row,
             doubt: if row.is_confirmed() { "" } else { UNCONFIRMED },

@@ -6,7 +6,7 @@ use crate::models::decree::Op;
 use crate::models::decree::definition::kinds;
 use crate::proof::format::{gap, value_beside};
 use crate::proof::parts::{self, letter};
-use crate::verdict::sentence::{self, expectation, lower_first, unmarked};
+use crate::verdict::sentence::{self, lower_first, unmarked};
 use crate::{BrokenOrder, CoreOperation, Kind, ReasonKind, SequentialSpec, Violation};
 use history::{Operation, Outcome, Value};
 
@@ -148,8 +148,11 @@ impl Case<'_> {
         violation.weakened.dropped_reads = reads.len();
         violation.weakened.optional_updates = has_taken_effect.count();
         let described = violation.core.iter().map(|member| self.describe(member));
-        let rule = self.subject.states_rule.then(|| expectation(rule));
-        violation.detail = described.chain(rule).collect();
+        violation.detail = described.collect();
+        violation.rule = self
+            .subject
+            .states_rule
+            .then(|| crate::verdict::sentence::rule(rule));
         violation
     }
 

@@ -1,7 +1,7 @@
 //! The first screen of a bug report: the effect, its cause as far as it is known, the version and the main events.
 
 use super::{Repetition, Run};
-use crate::document::{Finding, FindingKind, Results, ViolationRow};
+use crate::document::{Finding, FindingKind, Results};
 use crate::redaction::Redaction;
 use crate::render::markdown::{code_block, prose};
 use crate::text::operation::call;
@@ -18,7 +18,7 @@ pub(super) fn sections(
 ) -> Vec<String> {
     let expected = match finding.kind {
         FindingKind::Violation => {
-            let rule = results.first_violation().and_then(ViolationRow::rule);
+            let rule = results.first_violation().and_then(|it| it.expected.as_deref());
             capitalized(rule.unwrap_or("the operations have a legal order."))
         }
         FindingKind::Disagreement => "The nodes agree on one value for each position.".to_owned(),
