@@ -127,7 +127,7 @@ mod tests {
 
     fn first_results() -> Results {
         let document = include_str!("../../tests/report/golden/results-first.json");
-        serde_json::from_str(document).unwrap()
+        Results::from_json(document.as_bytes()).unwrap()
     }
 
     #[test]

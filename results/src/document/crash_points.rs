@@ -156,7 +156,7 @@ mod tests {
     /// failure is not at a crash point.
     fn sentences(windows_s: &[[f64; 2]], unhealed: Option<u32>) -> Vec<String> {
         let document = include_str!("../../tests/report/golden/results-first.json");
-        let mut results: Results = serde_json::from_str(document).unwrap();
+        let mut results = Results::from_json(document.as_bytes()).unwrap();
         let (fault, violation) = (results.faults[0].clone(), results.violations[0].clone());
         let failure = |id: u32| FaultRow {
             id,

@@ -80,7 +80,7 @@ mod tests {
     /// Operation A returned 150, operation B returned 143.
     fn violation() -> ViolationRow {
         let document = include_str!("../../tests/report/golden/results-first.json");
-        let mut results: Results = serde_json::from_str(document).unwrap();
+        let mut results = Results::from_json(document.as_bytes()).unwrap();
         results.violations.swap_remove(0)
     }
 

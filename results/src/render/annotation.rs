@@ -39,6 +39,7 @@ fn escaped(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::document::{Certainty, Finding, FindingKind};
     use history::History;
 
     #[test]
@@ -47,7 +48,8 @@ mod tests {
         let mut results = Results::error(None, &History::default(), sentence, vec![]);
         assert_eq!(annotation(&results), None, "only violations are annotated");
         results.verdict = crate::Outcome::Invalid;
-        let results = Results::from_json(&serde_json::to_vec(&results).unwrap()).unwrap();
+        let finding = Finding::new(FindingKind::Violation, Certainty::Proven, "code", "");
+        results.conclusion.findings.push(finding);
         assert_eq!(
             annotation(&results).unwrap(),
             "::error title=INVALID::First as a%250A::error::b\\u{a}::warning::c"

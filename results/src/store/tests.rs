@@ -476,18 +476,18 @@ fn a_run_of_a_newer_version_is_rejected_and_listed_with_the_reason() {
     let id = "20261123T064512Z-11";
     finished(&store, id, Outcome::Valid);
     let run = store.find(id).unwrap();
-    for name in ["options.json", "results.json"] {
+    for (name, current) in [("options.json", 1), ("results.json", 2)] {
         let kind = name.trim_end_matches(".json");
         let written = fs::read_to_string(run.file(name)).unwrap();
-        let version = |schema: &str| written.replace(&format!("\"harness.{kind}/v1\""), schema);
+        let version = |schema: &str| written.replace(&format!("\"harness.{kind}/v{current}\""), schema);
         for (schema, found) in [
-            (format!("\"harness.{kind}/v2\""), format!("harness.{kind}/v2")),
+            (format!("\"harness.{kind}/v9\""), format!("harness.{kind}/v9")),
             ("2".to_owned(), "2".to_owned()),
         ] {
             fs::write(run.file(name), version(&schema)).unwrap();
             let refused = store.find(id).unwrap_err().to_string();
             let reason =
-                format!("its format is {found}, and this version of harness reads harness.{kind}/v1");
+                format!("its format is {found}, and this version of harness reads harness.{kind}/v{current}");
             assert!(refused.contains(name) && refused.contains(&reason), "{refused}");
             // The index still has a row for it.
             let row = &store.list()[0];

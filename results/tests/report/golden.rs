@@ -19,6 +19,10 @@ fn the_first_version_of_the_format_is_read_as_a_valid_current_document() {
     let results = Results::from_json(FIRST.as_bytes()).unwrap();
     assert_eq!(problems(&serde_json::json!(results)), Vec::<String>::new());
     assert_eq!(results.verdict, Outcome::Invalid);
+    assert_eq!(
+        results.findings().filter_map(|it| it.counterexample).count(),
+        results.violations.len()
+    );
     // That version did not record whether a rule was applicable.
     assert!(results.coverage.evidence.iter().all(|rule| rule.asked));
     let sentence = "Decree 9 was decided twice: first as 150, then as 143.";
@@ -33,8 +37,16 @@ fn the_first_version_of_the_format_is_read_as_a_valid_current_document() {
 }
 
 #[test]
+fn version_1_gets_its_rule_from_its_sentences() {
+    let old = FIRST.replace("A decree is decided once.", "Expected: a decree is decided once.");
+    let results = Results::from_json(old.as_bytes()).unwrap();
+    let rule = results.violations[0].expected.as_deref();
+    assert_eq!(rule, Some("a decree is decided once."));
+}
+
+#[test]
 fn unknown_fields_are_accepted() {
-    let mut document: Value = serde_json::from_str(FIRST).unwrap();
+    let mut document = serde_json::json!(Results::from_json(FIRST.as_bytes()).unwrap());
     document["of_a_later_version"] = serde_json::json!({"a": [1]});
     document["reason"]["of_a_later_version"] = 1.into();
     assert_eq!(problems(&document), Vec::<String>::new());
@@ -43,7 +55,7 @@ fn unknown_fields_are_accepted() {
 
 #[test]
 fn schema_and_parser_reject_a_document_without_a_verdict() {
-    let mut document: Value = serde_json::from_str(FIRST).unwrap();
+    let mut document = serde_json::json!(Results::from_json(FIRST.as_bytes()).unwrap());
     document.as_object_mut().unwrap().remove("verdict");
     assert!(!problems(&document).is_empty());
     assert!(serde_json::from_value::<Results>(document).is_err());

@@ -313,10 +313,10 @@ mod tests {
         );
         assert!(row(Ok(results.clone())).violations.is_empty());
         results.verdict = Outcome::Invalid;
-        results.reason.code = "availability".to_owned();
-        let found = row(Ok(
-            Results::from_json(&serde_json::to_vec(&results).unwrap()).unwrap()
-        ));
+        let (kind, sentence) = (FindingKind::UnmetRequirement, &results.reason.sentence);
+        let finding = results::document::Finding::new(kind, Certainty::Proven, "availability", sentence);
+        results.conclusion.findings.push(finding);
+        let found = row(Ok(results));
         let violation = &found.violations[0];
         assert_eq!(
             (&*violation.code, &*violation.sentence, violation.operations),

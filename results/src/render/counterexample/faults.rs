@@ -199,7 +199,7 @@ mod tests {
     /// omitted. A writes from 0 to 1 s, and B reads from 99 to 100 s. Each fault lasts half a second.
     fn shown(code: &str, starts_s: &[f64]) -> (Vec<f64>, usize) {
         let document = include_str!("../../../tests/report/golden/results-first.json");
-        let mut results: Results = serde_json::from_str(document).unwrap();
+        let mut results = Results::from_json(document.as_bytes()).unwrap();
         let fault = results.faults[0].clone();
         let faults = (0u32..).zip(starts_s).map(|(id, start_s)| FaultRow {
             id,
@@ -224,7 +224,7 @@ mod tests {
     #[test]
     fn a_fault_counts_while_it_is_being_set_up() {
         let document = include_str!("../../../tests/report/golden/results-first.json");
-        let mut results: Results = serde_json::from_str(document).unwrap();
+        let mut results = Results::from_json(document.as_bytes()).unwrap();
         let row = results.violations.swap_remove(0);
         results.faults.truncate(1);
         let fault = &mut results.faults[0];
@@ -239,7 +239,7 @@ mod tests {
     #[test]
     fn the_faults_of_earlier_rounds_leave_no_damage() {
         let document = include_str!("../../../tests/report/golden/results-first.json");
-        let mut results: Results = serde_json::from_str(document).unwrap();
+        let mut results = Results::from_json(document.as_bytes()).unwrap();
         let mut row = results.violations.swap_remove(0);
         results.faults.truncate(1);
         let fault = &mut results.faults[0];

@@ -92,7 +92,7 @@ impl Run {
                    "started_at": "2026-11-23T06:45:12Z", "failover_ns": ms * 1_000_000})
         }));
         lines.extend(self.election_timeout_ms.map(|ms| {
-            json!({"process": "harness", "type": "info", "f": "search", "value": {"log": {"election_timeout_ms": ms}}, "time": 0})
+            json!({"process": "harness", "type": "info", "f": "search", "value": {"rounds": 0, "log": {"election_timeout_ms": ms}}, "time": 0})
         }));
         for ms in (0..20_000).step_by(self.invokes_every_ms as usize) {
             for (node, f) in (1..=5).flat_map(|node| [(node, "propose"), (node, "read")]) {

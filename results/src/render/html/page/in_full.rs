@@ -50,7 +50,7 @@ mod tests {
     /// The lines of the first operation, if the counterexample returned these values.
     fn lines_of(outputs: [Value; 2]) -> Option<Vec<String>> {
         let document = include_str!("../../../../tests/report/golden/results-first.json");
-        let mut results: Results = serde_json::from_str(document).unwrap();
+        let mut results = Results::from_json(document.as_bytes()).unwrap();
         let mut row = results.violations.swap_remove(0);
         assert_eq!(row.core.len(), outputs.len());
         for (member, output) in row.core.iter_mut().zip(outputs) {
