@@ -9,6 +9,7 @@
 mod decrees;
 mod exports;
 mod foreign;
+mod initial;
 mod maelstrom_polls;
 mod model_choice;
 mod odd_responses;
@@ -42,6 +43,8 @@ pub struct RunAnalysis {
     pub reading_remarks: Vec<String>,
     /// Whether the file is the log of a decree.
     pub is_log: bool,
+    /// See [`checker::Diagnoses::unwritten_initial`].
+    unwritten_initial: Option<String>,
     history: History,
     analysis: Analysis,
     coverage: Coverage,

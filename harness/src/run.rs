@@ -129,6 +129,7 @@ async fn check(
     let analysis: Result<RunAnalysis> = tokio::task::block_in_place(|| {
         let check = || analysis::check_run(&files.directory, &settings, Writer::Gone, &watch);
         let mut analysis = events.with_check_progress(&watch, check)?;
+        analysis.refuse_initial_value()?;
         events.emit_check_results(&analysis.results);
         progress.phase("report", None);
         analysis.save_or_warn(&files.store, &files.directory);

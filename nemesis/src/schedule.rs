@@ -22,7 +22,7 @@
 //! Read next: `generator` for the faults of each kind, `phases` for timing, `rotation` for quorum rotations,
 //! `failovers` and `late` for systems with a primary, `upgrades`, `file` for schedule files, [`rounds`] for
 //! round-based runs, `targets` for faults limited to one role, `crash_points` for the time that is set aside
-//! for crash points, `outage` for the fault that outlasts a declared failover time.
+//! for crash points, `outage` for the long faults that test a failover.
 
 mod crash_points;
 mod failovers;
@@ -72,7 +72,7 @@ pub struct Request<'a> {
     /// The time that a failover may take, for systems whose nodes report which node is the primary. If
     /// `None`, no fault targets the primary unless requested by name.
     pub failover: Option<FailoverTime>,
-    /// The long fault that the run begins with, if it has the time.
+    /// The long faults that the run begins with, if it has the time.
     pub outage: Option<Outage<'a>>,
 }
 

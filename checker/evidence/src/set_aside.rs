@@ -23,6 +23,7 @@ pub fn all(history: &History, model: Model, diagnoses: &Diagnoses, coverage: &Co
     entries.extend(under_faults::set_aside(history, coverage));
     entries.extend(standstill::unread_objects(history, model));
     entries.extend(crashes::set_aside(history, &coverage.faults));
+    entries.extend(crate::silent_nodes::set_aside(history, coverage));
     entries.extend(rounds::set_aside(history));
     entries.extend(crate::agreement::set_aside(history));
     entries.extend(crate::exceptions::set_aside(history));

@@ -63,7 +63,7 @@ rules! {
     FINDINGS_CONFIRMED = "findings-confirmed", Off,
         "each finding of a stepped round that was in doubt recurred undisturbed, or was caused by the harness";
     RECOVERED = "recovered", Strict,
-        "every node answered within --recovery-time after the last fault; without faults, no node stopped answering";
+        "every node answered within --recovery-time after the last fault; without faults, no node stopped serving";
     OBJECTS_ANSWERED = "objects-answered", Off,
         "every object answered at the end, so no object was stuck while others worked";
     ELEMENTS_ACCOUNTED_FOR = "elements-accounted-for", Off,
@@ -91,6 +91,9 @@ rules! {
     AVAILABILITY = "availability", Off,
         "with --availability, that share of the operations succeeded";
 }
+
+/// The topic of the gap in the coverage of a search that its client programs may have slowed down.
+pub const CLIENT_RETRIES: &str = "client-retries";
 
 /// What an observation that was [set aside](mod@crate::set_aside) means for the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -140,6 +143,7 @@ excuses! {
     SERVED_AFTER_JUMP = "served-after-jump", Remark, "";
     UNPROVEN_GAP = "unproven-gap", Remark, "";
     UNREAD_OBJECT = "unread-object", Remark, "";
+    IDLE_NODE = "idle-node", Remark, "";
     DISK_EXIT = "disk-exit", Remark, "";
     STALL_IN_STEPS_ONLY = "stall-in-steps-only", Remark, "";
     UNDECIDED_LIVENESS = "undecided-liveness", Remark, "";

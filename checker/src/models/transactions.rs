@@ -58,7 +58,7 @@ impl Checker for Transactions {
                 ..task
             };
             let check_again = |history: &History| check(self, Task { history, ..task }).ok();
-            suggestion::suggest(task.history, &mut analysis, &check_again);
+            diagnoses.unwritten_initial = suggestion::suggest(task.history, &mut analysis, &check_again);
         }
         // Values are unique, so a failed write can explain other anomalies only if a read has returned it.
         let has_aborted_read = analysis

@@ -15,7 +15,7 @@ pub(crate) fn analyse(job: &Job<'_>, diagnoses: &mut Diagnoses) -> Result<Analys
             .validate()
             .and_then(|()| weaker::decide(job, diagnoses))?,
     };
-    initial::suggest(job, &mut analysis.violations);
+    diagnoses.unwritten_initial = initial::suggest(job, &mut analysis.violations);
     // The summary calls an element lost if the last reads lack it, but the sequential models allow stale reads.
     if analysis.consistency.is_compositional() {
         analysis.census = job.check.element_summary(diagnoses);

@@ -6,21 +6,43 @@ use super::weaker;
 use crate::model::Task;
 use crate::model::initial::{add_hint, as_argument, valid_hint};
 use crate::{Algorithm, Consistency, Diagnoses, ShrinkBudget, Verdict, Violation};
+use history::History;
 
 /// Step limit for the second check, which is the step count of a typical check.
 const STEPS: u64 = 10_000_000;
 const STEPS_PER_OPERATION: u64 = 100;
 
-/// Suggests an initial value if the only problem is a value that was read but never written.
-pub(super) fn suggest(job: &Job<'_>, violations: &mut [Violation]) {
+/// Suggests an initial value if the only problem is a value that was read but never written. Returns that value, unless
+/// some operation has tried to write it.
+pub(super) fn suggest(job: &Job<'_>, violations: &mut [Violation]) -> Option<String> {
+    if job.history.values.initial().is_some() {
+        return None;
+    }
     let mut candidates = violations.iter().filter(|violation| violation.possible.is_none());
-    if job.history.values.initial().is_none()
-        && let Some((changed, json)) = candidates.find_map(|it| job.check.with_found_initial(it))
-        && let Some(argument) = as_argument(&json)
-        && is_valid(job, &*changed, violations)
-    {
+    let (changed, json) = candidates.find_map(|it| job.check.with_found_initial(it))?;
+    if !is_valid(job, &*changed, violations) {
+        return None;
+    }
+    if let Some(argument) = as_argument(&json) {
         add_hint(violations.iter_mut(), &valid_hint(&json, &argument));
     }
+    (!is_written(job.history, &json)).then_some(json)
+}
+
+/// Whether any update has this new value, whatever its key and its outcome.
+fn is_written(history: &History, json: &str) -> bool {
+    let value = history::value::exact_json(json);
+    history.operations.iter().any(|operation| {
+        let (f, argument) = (
+            history.function_name(operation),
+            history.values.to_json(operation.input),
+        );
+        match f {
+            _ if history::functions::is_read(f) => false,
+            "cas" => [argument.get(1), argument.get("value")].contains(&Some(&value)),
+            _ => argument == value,
+        }
+    })
 }
 
 /// Whether the whole history is valid with a changed model.

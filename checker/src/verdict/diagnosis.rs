@@ -23,6 +23,9 @@ pub struct Diagnoses {
     /// Whether `excused` is more than a late update at some clients: no last read shows the update, or a client had
     /// returned it before. The history does not name the nodes, which could prove or refute a loss.
     pub may_be_lost: bool,
+    /// For an invalid history of registers, an initial value, as JSON, that makes it valid and that no operation has
+    /// tried to write to any key.
+    pub unwritten_initial: Option<String>,
 }
 
 /// What went wrong with an object.

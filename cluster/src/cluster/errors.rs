@@ -40,7 +40,7 @@ pub enum StartError {
     /// The node exited before it was ready, or before the other nodes of its start group were ready.
     #[error(
         "{node} ended during the start: {} after {} ms{}{}",
-        status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.output), stdin_hint(.status, .output)
+        status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.output), exit_hint(.status, .output)
     )]
     Exited {
         /// The node.
@@ -98,6 +98,20 @@ pub enum StartError {
 }
 
 impl StartError {
+    /// The remedy for a program whose output has the name of `EADDRNOTAVAIL`, or a C library's text for it.
+    pub fn address_hint(output: &[String]) -> Option<&'static str> {
+        let output = output.concat().to_lowercase();
+        let texts = [
+            "eaddrnotavail",
+            "assign requested address",
+            "address not available",
+        ];
+        texts.iter().any(|text| output.contains(text)).then_some(
+            "the program may bind an address that its node lacks: nodes have no IPv6 addresses, not even ::1. Let it bind \
+             {ip}, 0.0.0.0 or 127.0.0.1",
+        )
+    }
+
     /// How the node ended, if it ran.
     pub fn exit_record(&self) -> Option<ExitRecord> {
         let (node, status) = match self {
@@ -178,14 +192,16 @@ fn status_of(companion: Option<&str>, status: &str) -> String {
     companion.map_or(status.to_owned(), |name| format!("{name} ended: {status}"))
 }
 
-/// A console ends quietly at the end of its input, or with one of these exceptions.
-fn stdin_hint(status: &str, output: &[String]) -> &'static str {
+/// The remedy for an exit that the node's surroundings may have caused.
+fn exit_hint(status: &str, output: &[String]) -> String {
+    // A console ends quietly at the end of its input, or with one of these exceptions.
     let is_at_end = |line: &String| line.contains("EOFError") || line.contains("No line found");
-    if status == "exit status 0" || output.iter().any(is_at_end) {
-        "\nif the program reads commands from its standard input, keep that open with `terminal = true` in [node]"
-    } else {
-        ""
-    }
+    let is_console = status == "exit status 0" || output.iter().any(is_at_end);
+    let of_console = is_console.then_some(
+        "if the program reads commands from its standard input, keep that open with `terminal = true` in [node]",
+    );
+    let hint = StartError::address_hint(output).or(of_console);
+    hint.map_or(String::new(), |hint| format!("\n{hint}"))
 }
 
 /// Lists the addresses on which a node listens, in case the probe used the wrong address.

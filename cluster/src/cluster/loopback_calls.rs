@@ -1,6 +1,6 @@
-//! Notices a program that calls a node at a loopback address, although the descriptor lacks `localhost = true`.
+//! Notices a program that calls a node on loopback or at its own address, although the descriptor lacks `localhost = true`.
 //!
-//! The network reports the loopback ports that each endpoint has called in vain. Such a port may also belong to a
+//! The network reports the local ports that each endpoint has called in vain. Such a port may also belong to a
 //! process of the same node that is not up yet, or to no node, so this module looks for the port's owner.
 
 use super::{Cluster, NodeState};
@@ -158,7 +158,7 @@ fn describe(
     }
     LoopbackCall {
         finding: format!(
-            "{caller} calls {}'s port {port} at a loopback address, but the nodes do not share localhost",
+            "{caller} calls {}'s port {port} on loopback or at its own address, but the nodes do not share localhost",
             layout[owner].name
         ),
         remedy,

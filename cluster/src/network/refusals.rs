@@ -1,20 +1,25 @@
-//! Finds the loopback ports that the programs of an endpoint have called in vain, on the switch.
+//! Finds the ports that the programs of an endpoint have called in vain on loopback or at their own address, on the switch.
 //!
-//! Loopback packets never leave their namespace, so the switch cannot see them. But the kernel responds to a call of a
+//! Such packets never leave their namespace, so the switch cannot see them. But the kernel responds to a call of a
 //! closed port with a TCP reset or an ICMP error. A raw socket gets a copy of these responses, and keeps it until it is
 //! read, so no thread is needed.
 
 use etherparse::Ipv4HeaderSlice;
-use nix::libc::{BPF_B, BPF_IND, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_LDX, BPF_MSH, BPF_RET, SOCK_RAW};
+use nix::libc::{
+    BPF_ABS, BPF_B, BPF_IND, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_LDX, BPF_MISC, BPF_MSH, BPF_RET, BPF_TAX,
+    BPF_W, BPF_X, SOCK_RAW,
+};
 use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use std::io::{self, Read};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 
 /// Enough for the headers of an ICMP error, and of the packet that it quotes.
 const COPIED_BYTES: usize = 160;
 /// Ends a read although a program keeps calling.
 const PACKETS_PER_READ_MAX: usize = 1024;
 
+const SOURCE_OFFSET: u32 = 12;
+const DESTINATION_OFFSET: u32 = 16;
 const TCP_FLAGS_OFFSET: u32 = 13;
 const TCP_RESET_AND_ACK: u32 = 0x14;
 const ICMP_UNREACHABLE: u32 = 3;
@@ -43,19 +48,23 @@ impl Refusals {
     }
 }
 
-/// A socket for the packets to 127.0.0.1 that have `value` in the byte at `offset` after the IP header.
+/// A socket for the packets to 127.0.0.1, or to their own source, that have `value` in the byte at `offset` after the IP header.
 fn raw_socket(protocol: Protocol, offset: u32, value: u32) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::from(SOCK_RAW).nonblocking(), Some(protocol))?;
     let instruction =
         |code: u32, skipped_if_false, operand| SockFilter::new(code as u16, 0, skipped_if_false, operand);
     socket.attach_filter(&[
+        instruction(BPF_LD | BPF_W | BPF_ABS, 0, SOURCE_OFFSET),
+        instruction(BPF_MISC | BPF_TAX, 0, 0),
+        instruction(BPF_LD | BPF_W | BPF_ABS, 0, DESTINATION_OFFSET),
+        SockFilter::new((BPF_JMP | BPF_JEQ | BPF_X) as u16, 1, 0, 0),
+        instruction(BPF_JMP | BPF_JEQ | BPF_K, 4, Ipv4Addr::LOCALHOST.to_bits()),
         instruction(BPF_LDX | BPF_B | BPF_MSH, 0, 0),
         instruction(BPF_LD | BPF_B | BPF_IND, 0, offset),
         instruction(BPF_JMP | BPF_JEQ | BPF_K, 1, value),
         instruction(BPF_RET | BPF_K, 0, COPIED_BYTES as u32),
         instruction(BPF_RET | BPF_K, 0, 0),
     ])?;
-    socket.bind(&SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0).into())?;
     Ok(socket)
 }
 

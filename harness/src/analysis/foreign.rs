@@ -104,6 +104,10 @@ fn check_foreign(
     let mut run = readings::compare(&alternatives, run, settings, &|imported, settings| {
         check_reading(imported, settings, &Watch::default())
     })?;
+    // Another key may have got the value.
+    if key.is_none() {
+        run.refuse_initial_value()?;
+    }
     run.results.files.clear();
     Ok(run)
 }

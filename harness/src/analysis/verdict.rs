@@ -85,6 +85,7 @@ pub fn check(
         directory: None,
         reading_remarks,
         is_log: imported.is_log,
+        unwritten_initial: diagnoses.unwritten_initial,
         history,
         analysis,
         coverage,

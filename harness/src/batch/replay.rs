@@ -48,7 +48,11 @@ pub fn arguments(run: &RunDir, info: &RunInfo, part: Part) -> Result<Vec<String>
         arguments.extend([flag.to_owned(), value]);
     }
     match part {
-        Part::Operations => arguments.extend(["--nemesis", "none"].map(str::to_owned)),
+        Part::Operations => {
+            // Without a schedule, the run might choose another workload.
+            arguments = without(&arguments, &["--workload"]);
+            arguments.extend(["--workload", &info.workload, "--nemesis", "none"].map(str::to_owned));
+        }
         Part::All | Part::Faults => arguments.extend(["--schedule", schedule].map(str::to_owned)),
     }
     if part == Part::Faults {

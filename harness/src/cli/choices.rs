@@ -48,8 +48,8 @@ choices!(LatencyDistribution {
 });
 
 choices!(StepsChoice {
-    Auto = "auto": "If the run has random partitions and enough time, and the system can be stepped",
-    On = "on": "For a part of the time limit",
+    Auto = "auto": "If the run has random partitions, and the system can be stepped",
+    On = "on": "Also in a run with other faults or with --op-limit",
     Only = "only": "For the whole time limit",
     Off = "off": "Never",
 });

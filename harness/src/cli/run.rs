@@ -134,8 +134,8 @@ pub struct RunArgs {
 
     /// Operations of the clients: register, set, queue, ..., or a variant defined by the system,
     /// such as register/serializable; with --maelstrom: echo, lin-kv, unique-ids, broadcast, g-set,
-    /// g-counter, pn-counter, kafka, txn-rw-register, txn-list-append [default: the system's first;
-    /// see `harness list workloads`]
+    /// g-counter, pn-counter, kafka, txn-rw-register, txn-list-append [default: the system's first,
+    /// but cas-register before register; see `harness list workloads`]
     #[arg(short, long, value_name = "NAME", help_heading = "Load")]
     pub workload: Option<String>,
 

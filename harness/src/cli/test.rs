@@ -124,7 +124,7 @@ pub struct TestOptions {
 pub enum UnknownIs {
     /// Exit code 2
     Fail,
-    /// Exit code 0
+    /// Exit code 0, even after a STALL or a CRASH
     Pass,
     /// Exit code 0 if the test was only too weak, and 2 if the system has failed or may have failed
     PassWeak,

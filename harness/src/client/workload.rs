@@ -1,13 +1,14 @@
 //! The behaviour of a client that depends on the workload, whatever the protocol.
 //!
 //! Read next: `request` for arguments that depend on earlier results; `recorded` and `transaction` for results;
-//! `decree` and `proposal` for decrees; `lock` and `job` for clients that hold locks; `backlog` for queues; `fence`
+//! `decree`, `proposal` and `learner` for decrees; `lock` and `job` for clients that hold locks; `backlog` for queues; `fence`
 //! for reads that may lag.
 
 mod backlog;
 mod decree;
 mod fence;
 mod job;
+mod learner;
 mod lock;
 mod proposal;
 mod recorded;
@@ -40,6 +41,10 @@ pub struct WorkloadState {
     visits: usize,
     /// Whether the current or last job has written its increment.
     has_job_written: bool,
+    /// The life of the node when the current operation began; see `learner`.
+    learner_life: Option<u64>,
+    /// Whether the current read is a learner's last chance to return its decision.
+    is_last_read: bool,
 }
 
 impl WorkloadState {
@@ -64,6 +69,7 @@ impl Client {
     /// Updates the state of the workload before an invocation is recorded.
     pub(super) fn begin_request(&mut self, request: &Request) {
         let f = self.built_in_function(request);
+        self.workload.learner_life = self.life_of_learner();
         self.begin_lock(f, request.key, &request.argument);
         self.spec.backlog.begin(f, request.key, &request.argument);
     }
@@ -93,6 +99,7 @@ impl Client {
     pub(super) fn recorded_outcome(&mut self, request: &Request, mut outcome: Outcome) -> Outcome {
         if let Some(decrees) = &self.spec.decrees {
             outcome = decrees.recorded(request.f, &self.node, outcome);
+            outcome = self.follow_learner(request.f, request.key, outcome);
         }
         // The result of any other operation is an acknowledgement.
         let returns_data = request.argument.is_null() || request.f == "txn";

@@ -122,6 +122,7 @@ fn analyse(options: &CheckOptions, what: &str, watch: &Watch) -> Result<RunAnaly
     };
     let writer = run.writer();
     let mut analysis = analysis::check_run(run, settings, writer, watch)?;
+    analysis.refuse_initial_value()?;
     match writer {
         Writer::Gone if overrides_run_settings(options, &analysis) => analysis.leave_unsaved(),
         Writer::Gone => {

@@ -100,7 +100,9 @@ fn for_start_error(error: &StartError) -> Vec<String> {
         {
             Hindrance::Prompt.to_string() + ". For a console, `terminal = true` keeps stdin open"
         }
-        StartError::Exited { .. } => "the command exits by itself: see its log, or run it by hand".to_owned(),
+        StartError::Exited { output, .. } => StartError::address_hint(output)
+            .unwrap_or("the command exits by itself: see its log, or run it by hand")
+            .to_owned(),
         StartError::NotReady {
             probe,
             last_try,
@@ -207,7 +209,7 @@ fn for_port(address: &str, listening: &BTreeSet<SocketAddr>, setting: &str) -> S
 }
 
 /// Hint for a node that listens only on localhost, with the descriptor lines that make it reachable.
-fn for_loopback(listener: &SocketAddr, listening: &BTreeSet<SocketAddr>) -> String {
+pub fn for_loopback(listener: &SocketAddr, listening: &BTreeSet<SocketAddr>) -> String {
     let port = listener.port();
     // Assume that this is the first node, and that the others have the next ports.
     let template = |port: u16| match port % 10 {

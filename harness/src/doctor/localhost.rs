@@ -42,6 +42,15 @@ pub fn check_listener(exchange: &Exchange, listening: &BTreeSet<SocketAddr>, rep
     }
 }
 
+/// The hint for a command or a client program that has failed, if its node listens only on loopback. The harness does not see
+/// the address that such a client calls.
+pub fn hint_for_own_client(listening: &BTreeSet<SocketAddr>, report: &mut Report) -> Option<String> {
+    let is_unreachable = listening.iter().all(|it| it.ip().to_canonical().is_loopback());
+    let listener = listening.first().filter(|_| is_unreachable)?;
+    report.set_first_step(FIRST_STEP);
+    Some(super::hints::for_loopback(listener, listening))
+}
+
 /// The listening ports that other nodes cannot reach, because the descriptor has `localhost = true` and does not list
 /// them. Omits ports that look random, which no descriptor can list.
 pub async fn unlisted_ports(cluster: &Cluster) -> Vec<(String, u16)> {

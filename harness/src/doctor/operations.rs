@@ -349,6 +349,9 @@ pub async fn evidence(
     }
     let listening = testbed.cluster.listening(node).await;
     localhost::check_listener(&attempt.exchange, &listening, report);
+    let has_worked = session
+        .missing_rules
+        .has_worked(&session.workload, attempt.step.f);
     let usual_hints = hints::for_operation(&Mismatch {
         completion: &attempt.completion,
         expected,
@@ -357,9 +360,7 @@ pub async fn evidence(
         misses_update: missed_update.is_some(),
         is_program,
         is_text: matches!(*session.workload.operations, Operations::Text(_)),
-        has_worked: session
-            .missing_rules
-            .has_worked(&session.workload, attempt.step.f),
+        has_worked,
         listening: &listening,
     });
     let specific = session.diagnosis.clone();
@@ -367,6 +368,12 @@ pub async fn evidence(
     let mut hints = specific.map_or(usual_hints, |hint| vec![hint]);
     if hints.is_empty() && !is_program {
         hints.extend(empty_object::hint(attempt, expected));
+    }
+    let has_own_client = is_program || session.workload.operations.are_commands();
+    let has_own_address =
+        !testbed.cluster.system().node.is_on_localhost && !testbed.cluster.ip(node).is_loopback();
+    if has_own_client && has_own_address && attempt.completion.kind != EventType::Ok && !has_worked {
+        hints.splice(..0, localhost::hint_for_own_client(&listening, report));
     }
     let is_decree = session.workload.kind.model == checker::Model::Decree;
     if hints.is_empty() && is_decree && attempt.oracle.returns_unproposed_value() {

@@ -119,6 +119,7 @@ impl Plan {
             seed: self.seed,
             lease: self.promises().lease.map(|lease| lease.0),
             mode: self.mode,
+            model: self.kind.model,
             stepping,
         }
     }

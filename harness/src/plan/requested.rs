@@ -42,7 +42,7 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
     let servers: Vec<String> = servers.map(|node| node.name.clone()).collect();
 
     // The workload, and the kinds of faults that fit it.
-    let chosen = choose_workload(&config, &mut system)?;
+    let chosen = choose_workload(&mut config, &mut system)?;
     let mode = Mode::of(&config, &chosen)?;
     let seed = resolve_seed(&mut config);
     choose_faults(&mut config, &system, nodes.len(), &versions, mode)?;
@@ -82,6 +82,7 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
         seed,
         lease,
         mode,
+        model: chosen.kind.model,
         stepping: stepping.as_ref(),
     };
     let schedule = schedule::new(&config, &inputs)?;
@@ -127,8 +128,14 @@ pub fn plan(mut config: RunConfig, backend: Backend) -> Result<Plan> {
     })
 }
 
-fn choose_workload(config: &RunConfig, system: &mut System) -> Result<Chosen> {
-    let chosen = workload::choose(&config.system, config.workload.as_deref(), system)?;
+fn choose_workload(config: &mut RunConfig, system: &mut System) -> Result<Chosen> {
+    let mut chosen = workload::choose(&config.system, config.workload.as_deref(), system)?;
+    // A schedule or a step file without a workload was made for `register`.
+    let is_free = config.workload.is_none() && config.schedule.is_none();
+    if is_free && chosen.name == "register" && system.workloads.contains_key("cas-register") {
+        config.workload = Some("cas-register".to_owned());
+        chosen = workload::choose(&config.system, config.workload.as_deref(), system)?;
+    }
     system.need_values_only_for(&[chosen.section.as_str()]);
     systems::check_client_access(system, &chosen.operations)?;
     Ok(chosen)

@@ -6,6 +6,7 @@ use crate::plan::config::RunConfig;
 use crate::plan::stepping::Stepping;
 use crate::plan::systems::scenarios;
 use anyhow::{Context, Result, anyhow, bail};
+use checker::{Capability, Model};
 use descriptor::{NodeInfo, System, suggest};
 use history::Fault;
 use nemesis::package::rollout::Rollout;
@@ -36,6 +37,7 @@ pub struct Inputs<'a> {
     /// The lease of the locks that clients hold.
     pub lease: Option<Duration>,
     pub mode: Mode,
+    pub model: Model,
     pub stepping: Option<&'a Stepping>,
 }
 
@@ -48,6 +50,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
         seed,
         lease,
         mode,
+        model,
         stepping,
     } = *inputs;
     if stepping.is_some_and(|stepping| stepping.is_whole_run) {
@@ -65,7 +68,18 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
             Schedule::from_json(&text, nodes, config.time_limit).with_context(option)?
         }
         None => {
-            let dispensable = dispensable_nodes(system, layout);
+            let has_chosen_times =
+                config.is_set("nemesis_interval") || config.nemesis_interval.is_distribution();
+            let may_wait = mode != Mode::Rounds && system.failover.is_none() && !has_chosen_times;
+            let duration = outage_duration(config, system);
+            // Any node may propose a decree, or accept an update of an eventually consistent object.
+            let has_leader = !model.has(Capability::DecidedOnce) && !model.has(Capability::Eventual);
+            let has_outages = duration.is_some() || may_wait && has_leader && allows_outages(config);
+            let outage = Outage {
+                duration,
+                leaders: &possible_leaders(system, layout),
+                dispensable: &dispensable_nodes(system, layout),
+            };
             let request = Request {
                 packages: &config.nemesis.packages,
                 versions,
@@ -74,10 +88,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
                 time_limit: config.time_limit - stepped_time,
                 seed,
                 failover: failover(system),
-                outage: outage_duration(config, system).map(|duration| Outage {
-                    duration,
-                    nodes: &dispensable,
-                }),
+                outage: has_outages.then_some(outage),
             };
             let generate = if mode == Mode::Rounds {
                 Schedule::generate_rounds
@@ -88,12 +99,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
             if let Some(lease) = lease.filter(|lease| !lease.is_zero()) {
                 schedule.outlast_lease(lease);
             }
-            let has_chosen_times =
-                config.is_set("nemesis_interval") || config.nemesis_interval.is_distribution();
-            schedule.waits_for_failovers = mode != Mode::Rounds
-                && system.failover.is_none()
-                && !has_chosen_times
-                && !schedule.faults.is_empty();
+            schedule.waits_for_failovers = may_wait && !schedule.faults.is_empty();
             schedule
         }
     };
@@ -171,14 +177,17 @@ fn failover(system: &System) -> Option<FailoverTime> {
     })
 }
 
-/// How long a fault has to last for progress to be judged. `None` if isolated faults are long enough, or if no fault
-/// would be alone, because upgrades and faults for certain roles have their own timing. A run with `--op-limit` has no
-/// such fault either, because it could end before any other.
+/// False if no fault would be alone, because upgrades and faults for certain roles have their own timing. A run with
+/// `--op-limit` has no outages either, because it could end before any other fault.
+fn allows_outages(config: &RunConfig) -> bool {
+    let has_upgrades = config.nemesis.packages.iter().any(|it| it.kind() == "upgrade");
+    config.nemesis.roles.is_empty() && !has_upgrades && config.op_limit.is_none()
+}
+
+/// How long a fault has to last for progress to be judged, if the system declares a failover time.
 fn outage_duration(config: &RunConfig, system: &System) -> Option<Duration> {
     let failover = system.failover.filter(|it| !it.0.is_zero())?;
-    let has_upgrades = config.nemesis.packages.iter().any(|it| it.kind() == "upgrade");
-    (config.nemesis.roles.is_empty() && !has_upgrades && config.op_limit.is_none())
-        .then(|| (failover.0 + JUDGED_TIME).saturating_add(config.client_timeout))
+    allows_outages(config).then(|| (failover.0 + JUDGED_TIME).saturating_add(config.client_timeout))
 }
 
 /// The time that the main phase needs for its progress to be judged. Zero if the time limit does not allow that.
@@ -187,17 +196,30 @@ pub fn main_phase_min(config: &RunConfig, system: &System) -> Duration {
     needed.filter(|it| *it <= config.time_limit).unwrap_or_default()
 }
 
+/// The voters that the other nodes promise to replace.
+fn possible_leaders(system: &System, layout: &[NodeInfo]) -> Vec<String> {
+    let has_fixed_primary = system.node.primary.as_ref().is_some_and(|it| it.is_fixed);
+    if has_fixed_primary || system.tolerated_failures == Some(0) {
+        return Vec::new();
+    }
+    let may_lead = |node: &&NodeInfo| votes(system, node) && has_spare(layout, node);
+    Vec::from_iter(layout.iter().filter(may_lead).map(|node| node.name.clone()))
+}
+
+fn votes(system: &System, node: &NodeInfo) -> bool {
+    node.role.as_ref().is_none_or(|role| system.roles[role].votes)
+}
+
+/// Whether the role of a node keeps a majority without that node.
+fn has_spare(layout: &[NodeInfo], node: &NodeInfo) -> bool {
+    layout.iter().filter(|it| it.role == node.role).count() > 2
+}
+
 /// The nodes whose loss leaves a quorum. The first node of a role is omitted, because the others may depend on it.
 fn dispensable_nodes(system: &System, layout: &[NodeInfo]) -> Vec<String> {
-    let is_dispensable = |node: &&NodeInfo| {
-        let votes = node.role.as_ref().is_none_or(|role| system.roles[role].votes);
-        node.index > 1 && (!votes || layout.iter().filter(|it| it.role == node.role).count() > 2)
-    };
-    layout
-        .iter()
-        .filter(is_dispensable)
-        .map(|node| node.name.clone())
-        .collect()
+    let is_dispensable =
+        |node: &&NodeInfo| node.index > 1 && (!votes(system, node) || has_spare(layout, node));
+    Vec::from_iter(layout.iter().filter(is_dispensable).map(|node| node.name.clone()))
 }
 
 /// Returns the interval of the faults. Steady faults last a whole interval, so their default is longer.

@@ -7,7 +7,7 @@ mod additions;
 mod demands;
 mod options;
 
-pub use additions::restrict_additions;
+pub use additions::{power_failure_gap, restrict_additions};
 pub use options::{breaks_connections, search_options};
 
 use super::Mode;
@@ -24,7 +24,7 @@ use steps::{KEYS_PER_ROUND, StepFile};
 /// The least time that timed rounds keep by default, and that the main phase of a system with keys keeps.
 const TIMED_ROUNDS_MIN: Duration = Duration::from_secs(5);
 const MAIN_PHASE_MIN: Duration = Duration::from_secs(25);
-/// By default, a run has no stepped rounds if they would get less time than this.
+/// A shorter share of the time limit stays with the timed faults.
 const SEARCH_TIME_MIN: Duration = Duration::from_secs(2);
 /// The keys of stepped rounds follow this number in a run of rounds, which has fewer timed rounds.
 const KEY_BASE_OF_ROUNDS: u64 = 10_000;
@@ -54,7 +54,7 @@ pub struct Stepping {
 
 #[derive(Clone, Debug)]
 pub enum Task {
-    /// Search for a violation for this long.
+    /// Search for a violation for this share of the time limit, and beyond it for the rounds that a verdict needs.
     Search(Duration),
     /// Play the round of a step file.
     Replay(StepFile),
@@ -88,23 +88,21 @@ impl Stepping {
             main_phase_min
         };
         let usual_time = (limit * 2 / 3).min(limit.saturating_sub(timed_min));
-        let usual_time = Duration::from_secs(usual_time.as_secs());
-        let has_time = usual_time >= SEARCH_TIME_MIN;
+        let usual_time = if usual_time < SEARCH_TIME_MIN {
+            Duration::ZERO
+        } else {
+            Duration::from_secs(usual_time.as_secs())
+        };
         let task = match (inputs.step_file, config.steps) {
             (Some(step_file), _) => Task::Replay(step_file),
             (None, StepsChoice::On | StepsChoice::Only) if config.schedule.is_some() => {
                 bail!("--schedule has timed faults, which exclude --steps; omit one of them")
             }
             (None, StepsChoice::Only) => Task::Search(limit),
-            (None, StepsChoice::On) => Task::Search(if has_time { usual_time } else { limit / 2 }),
+            (None, StepsChoice::On) => Task::Search(usual_time),
             (None, StepsChoice::Off) => return Ok(Err(Unstepped::Unwanted("it has --steps off"))),
             (None, StepsChoice::Auto) => match exception {
                 Some(reason) => return Ok(Err(reason)),
-                None if !has_time => {
-                    return Ok(Err(Unstepped::Optional(
-                        "the timed faults need the whole time limit",
-                    )));
-                }
                 None => Task::Search(usual_time),
             },
         };

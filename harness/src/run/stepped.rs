@@ -50,8 +50,9 @@ use crate::recorder::Recorder;
 use crate::ui::log;
 use crate::ui::progress::Progress;
 use anyhow::{Result, bail, ensure};
-use budget::Budget;
+use budget::{Budget, SEARCH_PLANS_OVERTIME};
 use cluster::Cluster;
+use descriptor::Operations;
 use evidence::Fallback;
 use findings::Findings;
 use history::{Note, StopReason};
@@ -63,8 +64,10 @@ use results::text::visible;
 use round::Found;
 use search::Hunt;
 use stepper::ClusterStepper;
-use steps::{Coverage, Finding, LogReport, Search, SearchReport, Shortfall, Sufficiency, Trace};
+use steps::{Coverage, Finding, Gap, LogReport, Search, SearchReport, Shortfall, Sufficiency, Trace};
 use tokio::sync::watch;
+
+pub const NO_ROUNDS: &str = "no stepped rounds";
 
 /// The context of the stepped rounds of a run.
 pub struct SteppedRounds<'a> {
@@ -174,12 +177,36 @@ impl SteppedRounds<'_> {
             );
             self.spec.recorder.note(Note::Coverage(vec![gap]));
         }
+        self.note_slow_clients(&played);
         *clients = stepper.into_clients()?;
         let own = self.cluster.view().and_then(|view| view.meeting_point());
         Ok(SteppedResult {
             meeting_point: own.or(workers.meeting_point.take()),
             ..self.record(played, story)?
         })
+    }
+
+    /// Client commands and programs keep real time, and each step waits for their pauses.
+    fn note_slow_clients(&self, played: &Played) {
+        let operations = &*self.plan.operations;
+        let are_programs = operations.are_commands() || matches!(operations, Operations::Program(_));
+        let lacks_rounds = played
+            .report
+            .as_ref()
+            .is_some_and(|it| it.sufficiency().needs_rounds());
+        let is_slow = played.elapsed >= SEARCH_PLANS_OVERTIME
+            || matches!(played.obstacle, Some(Interruption::Stuck(_)));
+        if are_programs && lacks_rounds && is_slow && played.found.is_none() {
+            let gap = Gap::new(
+                "each step waits until the clients, which keep real time, are idle",
+                "if the client retries by itself, turn off its retries, so that it sends one request and reports the response",
+            );
+            self.spec.recorder.note(Note::Coverage(vec![Coverage {
+                rule: "further rounds".to_owned(),
+                gap: Some(gap.about(evidence::table::CLIENT_RETRIES)),
+                ..Coverage::default()
+            }]));
+        }
     }
 
     fn create_stepper(&self, clients: &mut Vec<Client>) -> Result<ClusterStepper<'_>> {
@@ -200,7 +227,8 @@ impl SteppedRounds<'_> {
             Budget::new(self.stepping, &self.plan.config),
             self.stepping.is_whole_run,
         );
-        self.progress.phase("steps", Some(budget.search));
+        let share = (!budget.search.is_zero()).then_some(budget.search);
+        self.progress.phase("steps", share);
         let mut hunt = Hunt::new(stepper, workers, budget, Some(self.directory));
         let start = std::time::Instant::now();
         hunt.run(&|_, report, state| {
@@ -275,7 +303,9 @@ impl SteppedRounds<'_> {
         if let Some(search) = played.search.filter(|_| story.is_none() || played.is_doubtful)
             && !(is_fruitless && played.obstacle.is_some())
         {
-            let mut rules = search.coverage();
+            // The summary names only the first gaps.
+            let mut rules = Vec::from_iter(stepping::power_failure_gap(self.plan, self.stepping));
+            rules.extend(search.coverage());
             let stores_state =
                 (0..self.plan.nodes.len()).any(|node| self.cluster.node_files().stores_state(node));
             stepping::restrict_additions(self.plan, self.stepping, stores_state, &mut rules);
@@ -294,6 +324,7 @@ impl SteppedRounds<'_> {
             recorder.note(Note::NoSteppedRounds(
                 "the search ended before the nodes were ready".to_owned(),
             ));
+            note_lack(recorder, NO_ROUNDS);
         }
         Ok(SteppedResult {
             ends_run,
@@ -331,6 +362,14 @@ pub fn explain_shortfall(report: &SearchReport, shortfall: Shortfall, cluster: &
     }
 }
 
+/// Makes the headline say "The run had" and this phrase.
+pub fn note_lack(recorder: &Recorder, lacks: &str) {
+    recorder.note(Note::Fallback(Fallback {
+        lacks: lacks.to_owned(),
+        cause: None,
+    }));
+}
+
 /// Says that a run goes on without stepped rounds. `has_begun` is true if it has had some.
 pub fn fall_back(recorder: &Recorder, obstacle: &str, has_begun: bool) {
     let reason = visible(&redaction::apply(obstacle), 400);
@@ -344,12 +383,9 @@ pub fn fall_back(recorder: &Recorder, obstacle: &str, has_begun: bool) {
     let lacks = if has_begun {
         "fewer stepped rounds than planned"
     } else {
-        "no stepped rounds"
+        NO_ROUNDS
     };
-    recorder.note(Note::Fallback(Fallback {
-        lacks: lacks.to_owned(),
-        cause: None,
-    }));
+    note_lack(recorder, lacks);
     log::println(&format!(
         "note: the run continues with timed faults, because the nodes cannot be stepped: {reason}"
     ));

@@ -35,6 +35,19 @@ pub fn isolate(command: &mut Command) -> &mut Command {
     }
 }
 
+/// Gives `--steps off` to a run of less than 27 s with random faults, because such a test is about timed faults. Call it after
+/// adding the arguments. A test of the search in a short run passes `--steps auto`.
+pub fn omit_search(command: &mut Command) -> &mut Command {
+    let line = Vec::from_iter(command.get_args().map(|it| it.to_string_lossy())).join(" ");
+    let words = Vec::from_iter(line.split([' ', '=']));
+    let value = |flag| words.windows(2).rfind(|pair| pair[0] == flag).map(|pair| pair[1]);
+    let is_short = value("--time-limit").is_some_and(|limit| {
+        limit.ends_with("ms") || limit.trim_end_matches('s').parse().is_ok_and(|it: f64| it < 27.0)
+    });
+    let has_random_faults = value("--nemesis") != Some("none") && value("--schedule").is_none();
+    command.envs((is_short && has_random_faults).then_some(("HARNESS_STEPS", "off")))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -16,7 +16,7 @@ mod watchdog;
 
 pub use earlier::{EARLIER, unpack_release, unpack_run};
 pub use http::http_client;
-pub use isolation::isolate;
+pub use isolation::{isolate, omit_search};
 pub use measure::measure;
 pub use requirements::*;
 #[cfg(feature = "schema")]

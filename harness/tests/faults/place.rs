@@ -51,6 +51,7 @@ impl Place {
             .args(arguments)
             .arg("--store")
             .arg(self.store());
+        test_support::omit_search(&mut command);
         let output = command.stdin(Stdio::null()).output().unwrap();
         test_support::assert_no_command_hung();
         output

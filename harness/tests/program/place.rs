@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
-use test_support::isolate;
+use test_support::{isolate, omit_search};
 
 pub const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 pub const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
@@ -103,7 +103,7 @@ impl Place {
                 .unwrap_or(arguments.len()),
         );
         command.args(arguments).env("PATH", &*PATH);
-        isolate(&mut command);
+        omit_search(isolate(&mut command));
         // The tests already share the processors. Tests that need several clusters pass --jobs.
         command.envs(
             (arguments.first() == Some(&"test") && arguments.contains(&"--steps"))

@@ -207,8 +207,8 @@ pub enum PhaseKind {
     QuorumRotation,
     /// A single fault of `failovers`.
     Failover,
-    /// The fault of `outage`.
-    Outage,
+    /// All faults of `outage`.
+    Outages,
     /// A round of `late`.
     LateMessages,
     /// No fault at all: the system elects a primary and works.
@@ -226,7 +226,7 @@ impl PhaseKind {
 /// The shortest duration of a fault that a reserved phase cuts short.
 pub const SHORTEST_MS: u64 = 50;
 /// The length of a phase with an isolated fault.
-const ISOLATED_MS: u64 = 2_700;
+pub const ISOLATED_MS: u64 = 2_700;
 const ROTATION_MS: u64 = 1_800;
 /// The length of the first two mixed phases. They are shorter, so that short runs have all phases.
 const FIRST_MIXED_MS: (u64, u64) = (800, 2_500);
@@ -243,7 +243,7 @@ pub fn has_dense_faults(request: &Request<'_>) -> bool {
 /// The reserved phases of a run, which are the same for all fault kinds.
 fn phases(request: &Request<'_>) -> Vec<Phase> {
     failovers::phases(request).unwrap_or_else(|| {
-        let mut phases = outage::phases(request);
+        let mut phases = Vec::from_iter(outage::phase(request));
         phases.extend(alternating(request, phases.last().map_or(0, |it| it.end_ms)));
         phases
     })

@@ -101,7 +101,8 @@ impl AdviceRow {
             coverage,
             options: Options { info, history },
         };
-        let mut all: Vec<AdviceRow> = Vec::new();
+        let mut all = Vec::from_iter(operations::for_missing_cas(&run));
+        all.extend(operations::for_client_retries(&run));
         for rule in failed {
             let Some(advice) = run.advise(&rule.rule) else {
                 // The rule's own message then explains all later failures, as with a crash.

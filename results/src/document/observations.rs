@@ -33,6 +33,9 @@ pub struct Observations {
     /// The files that programs wrote in their private view. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub written_files: Option<WrittenFiles>,
+    /// The workloads of the descriptor that did not run. Absent if there are none, or the run has a schedule.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_workloads: Vec<String>,
 }
 
 /// The files that the run's directory keeps below `files`, under their absolute paths. The real files are unchanged.

@@ -33,6 +33,7 @@ pub fn all(results: &Results, checked: Checked<'_>, crashes: &[Crash]) -> Vec<St
         truncation_remark(history),
         final_reads_remark(history, crashes),
         extra_answers_remark(history),
+        other_workloads_remark(info).filter(|_| verdict != Outcome::Invalid),
     ];
     let remarks = remarks
         .into_iter()
@@ -48,6 +49,17 @@ pub fn all(results: &Results, checked: Checked<'_>, crashes: &[Crash]) -> Vec<St
     let cause = evidence::Fallback::of(history).and_then(|fallback| fallback.cause);
     remarks.extend(cause.map(|cause| format!("Warning: {}", text::visible(&cause, 800))));
     remarks
+}
+
+fn other_workloads_remark(info: Option<&RunInfo>) -> Option<String> {
+    let others = &info?.observations.other_workloads;
+    let others = Vec::from_iter(others.iter().map(|name| text::visible(name, 40)));
+    (!others.is_empty()).then(|| {
+        format!(
+            "Described workloads that did not run (see --workload): {}.",
+            others.join(", ")
+        )
+    })
 }
 
 /// Says that no failure of a node could be judged, unless the summary of the search's coverage says so.

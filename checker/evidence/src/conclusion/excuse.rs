@@ -3,7 +3,8 @@
 //! Only recorded facts count: outcomes, their [`Cause`]s, times, faults and notes. The text of an error never does.
 
 use crate::coverage::{Coverage, Stall, needs_failover};
-use crate::{failed_restart, misses, operations, recorded, table, unhealed_fault};
+use crate::silent_nodes::served_side_by_side;
+use crate::{failed_restart, misses, recorded, table, unhealed_fault};
 use history::note::{ConsoleNote, LoopbackCall};
 use history::timeline::phase_start_ns;
 use history::{Cause, History, Note, Operation, Outcome, Phase, StopReason};
@@ -13,8 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A system that declares no failover time may need this long for an election.
 const ELECTION_NS_MAX: u64 = 10_000_000_000;
-/// No system changes its leader so often without refusing a request.
-const NODE_CHANGES_MIN: usize = 8;
 /// A function that goes from a success to an unmatched response so often at one node has no rule for a normal response.
 const RELAPSES_MIN: usize = 3;
 
@@ -142,7 +141,8 @@ impl Run<'_> {
         // Followers outnumber their leader, so their refusals count only if the leader has few failures.
         let is_refusal = |(it, cause): &(&Operation, Cause)| is_response(*cause) && working.contains(&it.f);
         let refusals = all.iter().filter(|it| is_refusal(it)).count();
-        let has_followers = recorded::is_served_by_primary(history) || !served_side_by_side(history);
+        let has_followers =
+            recorded::is_served_by_primary(history) || served_side_by_side(history).is_empty();
         if has_followers && 2 * history.nodes.len() * (all.len() - refusals) >= refusals {
             all.retain(|it| !is_refusal(it));
         }
@@ -197,22 +197,5 @@ pub fn only_primary_serves(history: &History, coverage: &Coverage) -> bool {
         && !refusing.is_empty()
         && refusing.len() + 1 == recovery.nodes.len()
         && misses::most_frequent(at_the_end.map(|(_, cause)| cause)).is_some_and(is_response)
-        && !served_side_by_side(history)
-}
-
-/// Whether successes have alternated between nodes for a while, with no refusal between them. Leaders serve in turn instead.
-fn served_side_by_side(history: &History) -> bool {
-    let mut previous = None;
-    let mut changes = 0;
-    let operations = history.operations.iter();
-    operations
-        .filter(|it| !history.setup.is_stepped(history.keys[it.key as usize]))
-        .any(|it| {
-            if it.outcome == Outcome::Ok {
-                changes += usize::from(previous.replace(it.node).is_some_and(|node| node != it.node));
-            } else if !operations::is_answered(history, it) {
-                changes = 0;
-            }
-            changes >= NODE_CHANGES_MIN
-        })
+        && served_side_by_side(history).is_empty()
 }

@@ -8,42 +8,48 @@ use history::{History, Operation, transaction};
 use rustc_hash::FxHashSet;
 
 /// Adds a hint to the reads of unwritten values, if one initial value explains all of them. `check` repeats
-/// the check with another history.
+/// the check with another history. Returns that value if it makes the history valid.
 pub(crate) fn suggest(
     history: &History,
     analysis: &mut Analysis,
     check: &dyn Fn(&History) -> Option<Analysis>,
-) {
-    if let Some(hint) = hint(history, &analysis.violations, check) {
+) -> Option<String> {
+    let (json, second) = check_with_found_value(history, &analysis.violations, check)?;
+    if let Some(hint) = hint(&json, &second) {
         add_hint(
             analysis.violations.iter_mut().filter(|it| is_unwritten(it)),
             &hint,
         );
     }
+    (second.verdict == Verdict::Valid).then_some(json)
 }
 
 fn is_unwritten(violation: &Violation) -> bool {
     violation.code == kinds::UNWRITTEN_READ.code
 }
 
-fn hint(
+fn check_with_found_value(
     history: &History,
     violations: &[Violation],
     check: &dyn Fn(&History) -> Option<Analysis>,
-) -> Option<String> {
+) -> Option<(String, Analysis)> {
     let first = violations.iter().find(|violation| is_unwritten(violation))?;
     let reader = first
         .core
         .first()
         .filter(|_| history.values.initial().is_none())?;
     let json = unwritten_value(history, &history.operations[reader.operation as usize])?;
-    let (argument, mut changed) = (as_argument(&json)?, history.clone());
+    let mut changed = history.clone();
     changed.values.set_initial(&serde_json::from_str(&json).ok()?);
-    let second = check(&changed)?;
+    Some((json, check(&changed)?))
+}
+
+fn hint(json: &str, second: &Analysis) -> Option<String> {
+    let argument = as_argument(json)?;
     if second.verdict == Verdict::Valid {
-        return Some(valid_hint(&json, &argument));
+        return Some(valid_hint(json, &argument));
     }
-    let value = sentence::value(&json);
+    let value = sentence::value(json);
     (!second.reached_time_limit() && !second.violations.iter().any(is_unwritten)).then(|| {
         format!(
             "If registers initially hold {value}, pass `--initial {argument}` to check the rest of the \

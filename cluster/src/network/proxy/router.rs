@@ -133,11 +133,9 @@ impl Router {
         };
         let may_be_outside = receiver.is_none() && !self.shares_localhost() && !self.routes.is_listed(port);
         // A port that only one node lists is reachable on loopback, as soon as that node has opened it.
-        if found.is_none()
-            && ip.is_loopback()
-            && !self.shares_localhost()
-            && self.routes.owner(port).is_none()
-        {
+        let stays_inside =
+            receiver == Some(self.endpoint) || ip.is_loopback() && self.routes.owner(port).is_none();
+        if found.is_none() && stays_inside && !self.shares_localhost() {
             lock(&self.routes.refused).insert((self.endpoint, address.port()));
         }
         match found {

@@ -95,9 +95,11 @@ impl CommandLine {
 
     /// Returns the arguments of `harness` for stepped rounds on the nodes of a case, with further options.
     pub fn for_steps(&self, case: &Case, options: &[(&'static str, String)]) -> Vec<String> {
-        let mut words = without(&self.own_args, &["--shrink-budget"]);
+        let mut words = without(&self.own_args, &["--shrink-budget", "--workload"]);
         words.retain(|word| word != "--no-shrink" && word != "--fail-fast");
-        for (flag, value) in [self.nodes_option(case)].iter().chain(options) {
+        // Without a schedule, the run might choose another workload.
+        let workload = ("--workload", self.workload.clone());
+        for (flag, value) in [self.nodes_option(case), workload].iter().chain(options) {
             words.extend([(*flag).to_owned(), value.clone()]);
         }
         words.extend_from_slice(&self.node_args);

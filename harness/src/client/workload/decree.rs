@@ -1,5 +1,6 @@
 //! Converts the results of operations on decrees to the form that the history records.
 
+use super::learner::Learners;
 use crate::client::protocol::text::PrintedDecisions;
 use crate::client::{Failure, Outcome};
 use crate::process::mutex::lock;
@@ -17,6 +18,8 @@ use tokio::sync::watch;
 pub struct DecreeResults {
     pub values: Values,
     reads_may_lag: bool,
+    /// `None` unless reads may lag. A printed decision cannot be forgotten either.
+    pub(super) learners: Option<Learners>,
     /// Whether the nodes choose their own values. Such a value may recur in every round.
     has_own_values: bool,
     rounds: Mutex<Rounds>,
@@ -71,6 +74,7 @@ impl DecreeResults {
         let printed = log_read.as_ref().map(|_| PrintedDecisions::new(cluster));
         DecreeResults {
             printed: Mutex::new(printed.unwrap_or_default()),
+            learners: (recipe.reads_may_lag && log_read.is_none()).then(Learners::default),
             log_read,
             values: recipe.values.clone(),
             reads_may_lag: recipe.reads_may_lag,

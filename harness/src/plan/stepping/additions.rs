@@ -4,15 +4,14 @@ use super::{Stepping, Task, has_fault};
 use crate::plan::Plan;
 use crate::plan::config::RunConfig;
 use cluster::Capabilities;
+use history::search::{Addition, Coverage, Gap, RuleRounds};
 use nemesis::availability;
-use steps::{Addition, Coverage};
 
-/// The faults that some rule needs, except for kinds whose forms the user has chosen. Only the rules of a decree need disks,
-/// which take a probe.
+/// The faults that some rule needs, except for kinds whose forms the user has chosen.
 pub(super) fn further_faults(config: &RunConfig, task: &Task, has_keys: bool) -> Vec<&'static str> {
     let mut faults = match task {
         Task::Replay(_) => Vec::new(),
-        Task::Search(_) if has_keys => vec!["kill", "member", "packet"],
+        Task::Search(_) if has_keys => vec!["kill", "disk", "member", "packet"],
         Task::Search(_) => vec!["kill", "disk", "packet"],
     };
     faults.retain(|fault| !config.nemesis.is_all() && !has_fault(config, fault));
@@ -26,6 +25,20 @@ impl Stepping {
             availability::select(&packages, capabilities).has(fault)
         });
     }
+}
+
+/// The gap of a store's search without power failures, in which a missing sync cannot show. A decree has its own rules for them.
+pub fn power_failure_gap(plan: &Plan, stepping: &Stepping) -> Option<Coverage> {
+    let gap = Gap::new("the run has no power failures", "add `disk` to --nemesis");
+    (stepping.has_keys && !stepping.cuts_power(&plan.config)).then(|| Coverage {
+        rule: "a write that has to survive a power failure".to_owned(),
+        plan: Some("power-failure".to_owned()),
+        rounds: Some(RuleRounds::default()),
+        gap: Some(Gap {
+            additions: Some(vec![Addition::Fault("disk")]),
+            ..gap.about("power failures")
+        }),
+    })
 }
 
 /// Withdraws the additions that would not work, and names what they need in their place.

@@ -22,7 +22,11 @@ pub async fn collect(
 ) -> Observations {
     let real_state = || plan.system.real_files.then(|| cluster.open_real_file())?;
     let written = cluster.written_files();
+    let workloads = plan.system.workloads.keys();
+    // A schedule is made for one workload.
+    let others = workloads.filter(|name| **name != plan.section && plan.config.schedule.is_none());
     Observations {
+        other_workloads: others.cloned().collect(),
         meeting_point: channel
             .or_else(real_state)
             .map(|path| path.to_string_lossy().into_owned()),

@@ -10,13 +10,12 @@ use std::time::Duration;
 
 /// The time by which a liveness check or the last round of a decree may exceed the limit, because half of either proves nothing.
 const LAST_ROUND_TIME: Duration = Duration::from_secs(10);
-/// The time by which a run with only stepped rounds may exceed its limit, to reach enough plans for a verdict.
-const SEARCH_PLANS_OVERTIME: Duration = Duration::from_secs(40);
-/// The same in any run whose rounds each build the program.
+/// The time by which a search may exceed its share of the time limit, to reach enough plans for a verdict.
+pub const SEARCH_PLANS_OVERTIME: Duration = Duration::from_secs(40);
+/// The same if each round builds the program, unless the run is so short that the search has no share.
 const REBUILD_OVERTIME: Duration = Duration::from_secs(120);
 /// With `--fail-fast`, the search looks for a wrong answer for this long after a stall or a crash.
 const FAIL_FAST_TIME: Duration = Duration::from_secs(3);
-const PATIENCE_MIN: Duration = Duration::from_secs(15);
 /// Unless `--shrink-budget` sets it, the time for shrinking grows with the messages of the finding.
 const SHRINK_TIME: Duration = Duration::from_secs(25);
 const SHRINK_TIME_PER_MESSAGE: Duration = Duration::from_millis(250);
@@ -93,7 +92,7 @@ pub struct Budget {
 /// What a search has achieved, as far as its time depends on that.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct SearchState {
-    /// See [`steps::Sufficiency::needs_rounds`].
+    /// Whether the search has had fewer rounds than its minimum.
     pub needs_rounds: bool,
     /// Whether each round builds the program.
     pub rebuilds: bool,
@@ -113,12 +112,12 @@ impl Budget {
             } else {
                 LAST_ROUND_TIME
             },
-            search_plans: if stepping.is_whole_run {
+            search_plans: SEARCH_PLANS_OVERTIME,
+            search_plans_with_builds: if stepping.time().is_zero() {
                 SEARCH_PLANS_OVERTIME
             } else {
-                Duration::ZERO
+                REBUILD_OVERTIME
             },
-            search_plans_with_builds: REBUILD_OVERTIME,
             after_finding: config.fail_fast.then_some(FAIL_FAST_TIME),
         }
     }
@@ -201,7 +200,7 @@ impl Budget {
 
     /// The time after which rounds that have tested nothing make way for timed faults.
     pub fn patience(&self) -> Duration {
-        (self.search / 3).max(PATIENCE_MIN)
+        (self.search / 3).max(SEARCH_PLANS_OVERTIME)
     }
 
     /// Divides the time from `now` on for a finding with this many messages, whose round took `round`. A search has an `end`.

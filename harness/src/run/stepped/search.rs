@@ -21,11 +21,16 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
 use std::time::Duration;
-use steps::{Conditions, Coverage, Finding, Fork, Search, SearchReport, StepFile, Stepper, Timing, Trace};
+use steps::{
+    Conditions, Coverage, Finding, Fork, Search, SearchReport, StepFile, Stepper, Sufficiency, Timing, Trace,
+};
 
 /// The first cluster plays these rounds alone. They show how the nodes start, how much memory they need,
 /// and whether they remember an earlier round.
 const FIRST_ROUNDS: u64 = 2;
+/// One round with two decisions gives a decree its verdict, but exposes few bugs. Unless the user has set the time of the
+/// search, it goes on for this many rounds, or until its verdict needs no caveat.
+const DECREE_ROUNDS_MIN: usize = 12;
 /// The search ends after this many findings whose doubt has remained.
 const UNCONFIRMED_MAX: usize = 3;
 
@@ -157,8 +162,11 @@ impl<'a, 'b> Hunt<'a, 'b> {
 
     fn is_over(&mut self, is_done: IsDone<'_>) -> bool {
         let report = self.search.report();
-        // For a decree, one round with two decisions suffices.
-        self.state.needs_rounds = report.log.is_some() && report.sufficiency().needs_rounds();
+        self.state.needs_rounds = match report.sufficiency() {
+            sufficiency if report.log.is_some() => sufficiency.needs_rounds(),
+            Sufficiency::Sufficient => false,
+            _ => !self.stepper.stepping.is_whole_run && report.rounds < DECREE_ROUNDS_MIN,
+        };
         self.state.rebuilds = self.stepper.rebuilds;
         let (elapsed, is_done) = (
             self.stepper.now() - self.start,

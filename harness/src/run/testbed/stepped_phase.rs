@@ -2,6 +2,7 @@
 
 use super::Testbed;
 use super::first_start::summary;
+use crate::plan::stepping::Unstepped;
 use crate::plan::{Plan, TimedPart};
 use crate::process::error_text;
 use crate::run::setup::clients;
@@ -89,6 +90,10 @@ impl Testbed {
         workers: Workers,
     ) -> Result<Option<TimedPart>> {
         let (Some(stepping), Some(_)) = (&plan.stepping, self.cluster.view()) else {
+            // A user who names hosts expects no steps.
+            if matches!(plan.unstepped, Some(Unstepped::Unsupported(_))) && plan.config.hosts.is_none() {
+                stepped::note_lack(&self.recorder, stepped::NO_ROUNDS);
+            }
             return plan.timed_part(Duration::ZERO, None).map(Some);
         };
         let start = Instant::now();

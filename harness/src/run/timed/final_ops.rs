@@ -5,7 +5,8 @@
 //! are retried a few times, so that a single lost message does not leave the verdict unknown. Keys that no
 //! node has served are retried for as long as an election may take; see `unserved`. Queues are then polled
 //! while acknowledged messages are missing, because a broker redelivers a message that its receiver did not
-//! acknowledge, but not immediately. Keys that seem to have lost data are read again; see `lag`.
+//! acknowledge, but not immediately. Keys that seem to have lost data are read again; see `lag`. So are the
+//! decisions that a lagging learner has returned before.
 
 mod lag;
 mod unserved;
@@ -111,7 +112,30 @@ pub async fn run(
     if !recovery_left.is_zero() {
         lag::read_again(&mut readers, plan, history, recovery_end.into()).await;
     }
+    // A learner that asks the acceptors may need the crashed nodes.
+    if crashed.is_empty() {
+        let grace_period = plan.relearning_time_max();
+        join_all(
+            readers
+                .iter_mut()
+                .map(|it| read_decisions_again(it, grace_period)),
+        )
+        .await;
+    }
     join_all(readers.iter_mut().map(|reader| reader.client.end())).await;
+}
+
+/// Follows the final proposals, because only a completed ballot lets every correct learner see the decision.
+async fn read_decisions_again(Reader { client, keys }: &mut Reader, grace_period: Duration) {
+    let end = Instant::now() + TIMEOUT;
+    for &key in keys.iter().take_while(|_| Instant::now() < end) {
+        if client.has_forgotten(key).is_some() {
+            client.read_decision_again(key, grace_period).await;
+            if client.last_result_is_empty() {
+                return;
+            }
+        }
+    }
 }
 
 /// The keys that a client reads, in order. Client `i` belongs to node `i % node_count`, and the clients of a node

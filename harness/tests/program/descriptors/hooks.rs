@@ -160,7 +160,7 @@ fn a_hook_that_does_not_succeed_ends_the_start_with_its_reason() {
 
 #[test]
 fn a_compare_and_set_by_etag_passes_the_doctor_only_if_it_compares_the_old_value() {
-    let doctor = "doctor system.toml --network proxy --node-count 1";
+    let doctor = "doctor system.toml --network proxy --node-count 1 --client-timeout 20s";
     for (condition, code) in [(r#"where."" = "{old}","#, 0), ("", 255)] {
         let output = run(&place_with(r#"where."" = "{old}","#, condition), doctor);
         assert_eq!(

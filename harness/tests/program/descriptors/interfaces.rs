@@ -142,7 +142,7 @@ fn a_proposal_is_an_argument_of_its_node() {
         &test(&place, &path, "--node-count 2 --op-limit 10"),
         "decided twice",
     );
-    let text = place.expect(255, &format!("doctor {path} --node-count 2"));
+    let text = place.expect(255, &format!("doctor {path} --node-count 2 --client-timeout 20s"));
     assert!(
         text.contains("as an argument of n2") && text.contains("they do not"),
         "{text}"

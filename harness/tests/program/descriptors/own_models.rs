@@ -475,7 +475,10 @@ fn cell(place: &Place) -> String {
 #[test]
 fn a_node_has_its_initial_arguments_only_before_the_doctor_kills_it() {
     let place = Place::new();
-    let text = place.expect(0, &format!("doctor {} --node-count 1", cell(&place)));
+    let text = place.expect(
+        0,
+        &format!("doctor {} --node-count 1 --client-timeout 20s", cell(&place)),
+    );
     assert!(text.contains("serves again after SIGKILL"), "{text}");
 }
 
@@ -553,7 +556,7 @@ fn the_doctor_shows_the_request_that_the_model_refused() {
     let place = Place::new();
     let model = model(&place, &CELL_MODEL.replace("state=0 ;;", "state=11 ;;"));
     let path = place.write("cell.toml", &CELL.replace("MODEL", &model));
-    let text = out(&place.run(&["doctor", &path, "--node-count", "1"]));
+    let text = out(&place.run(&["doctor", &path, "--node-count=1", "--client-timeout=20s"]));
     let request = r#"{"f":"read","input":null,"output":0,"state":11,"type":"step"}"#;
     assert!(
         text.contains(request) && text.contains(r#"{"states":[]}"#),

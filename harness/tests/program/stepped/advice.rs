@@ -147,7 +147,7 @@ fn the_option_that_an_error_or_a_summary_names_brings_the_search_back() {
             r"need (--consistency \w+)",
         ),
         (
-            "--nemesis kill --time-limit 4",
+            "--nemesis kill --time-limit 4 --steps auto",
             "",
             0,
             r"; (--steps on) adds them",
@@ -167,6 +167,9 @@ fn the_command_that_covers_more_runs_a_search() {
     let command = find(r"harness (test .*? --round-limit) \d+", &text).replace('\\', "");
     let nemesis = find(r"--nemesis (\S+)", &command);
     assert!(nemesis.starts_with("kill,"), "{text}");
+    assert!(text.contains("Not tested: power failures"), "{text}");
+    let has_disks = place.expect_words(0, "doctor").contains("✓ disk:");
+    assert_eq!(nemesis.contains("disk"), has_disks, "{text}");
     place.expect(0, &format!("{command} 1"));
     assert_eq!(place.results()["stepped_rounds"], 1);
 }
@@ -351,4 +354,44 @@ fn unmatched_results_are_named_before_the_missing_evidence_and_get_all_their_rul
             "{output}"
         );
     }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_leader_that_cannot_be_replaced_is_named_as_a_possible_liveness_bug() {
+    let place = Place::new();
+    let test = raft(
+        &place,
+        &[("len(self.votes) >= MAJORITY", "len(self.votes) == COUNT")],
+        &[],
+    );
+    let text = place.expect_words(
+        2,
+        &format!("{test} --steps only --nemesis kill --round-limit 3 --time-limit 5m --seed 1"),
+    );
+    assert!(text.contains("may be a liveness bug of the program"), "{text}");
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_client_that_retries_by_itself_is_named_if_it_slows_down_the_search() {
+    let place = Place::new();
+    let script = "while :; do for port in 5001 5002 5003; do exec 3<>/dev/tcp/127.0.0.1/$port && echo $* >&3 && \
+                  grep -v NOT_LEADER <&3 && exit; done; sleep 3; done";
+    place.write("client.sh", script);
+    let command = |words: &str| format!("command = ['bash', '{{dir}}/client.sh', '{words}']");
+    let (write, read) = (command("WRITE {key} {value}"), command("READ {key}"));
+    let requests = [
+        (r#"send = "WRITE {key} {value}\n""#, &*write),
+        (r#"send = "READ {key}\n""#, &*read),
+    ];
+    let test = raft(&place, &[], &requests);
+    let text = place.expect_words(
+        2,
+        &format!("{test} --workload register --steps only --time-limit 1 --seed 1"),
+    );
+    assert!(
+        text.contains("What helps: if the client retries by itself"),
+        "{text}"
+    );
 }

@@ -62,6 +62,8 @@ fn a_machine_without_ptrace_is_named_beside_the_verdict() {
     let output =
         place.run_without_ptrace(&(system(&place, "", "") + " --nemesis partition --rate 5 --time-limit 35"));
     assert_all_outputs_say(&place, out(&output), "trace");
+    let headline = place.results()["reason"]["sentence"].to_string();
+    assert!(headline.contains("no stepped rounds"), "{headline}");
 }
 
 #[test]

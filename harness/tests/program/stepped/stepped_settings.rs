@@ -244,18 +244,10 @@ fn a_run_that_is_interrupted_in_its_steps_is_unknown() {
 #[ignore = "needs namespaces"]
 fn a_run_without_steps_says_why() {
     let place = Place::new();
-    let test = system(&place, "", "");
-    for (faults, reason) in [
-        ("kill", "do not include `partition`"),
-        ("partition", "need the whole time limit"),
-    ] {
-        let text = place.expect_words(
-            0,
-            &format!("{test} --nemesis {faults} --time-limit 2 --rate 40 --evidence off"),
-        );
-        assert!(
-            text.contains(&format!("{reason}; --steps on adds them")),
-            "{text}"
-        );
-    }
+    let test = system(&place, "", "") + " --steps auto --time-limit 2 --rate 40 --evidence off";
+    let text = place.expect_words(0, &format!("{test} --nemesis kill"));
+    assert!(
+        text.contains("do not include `partition`; --steps on adds them"),
+        "{text}"
+    );
 }

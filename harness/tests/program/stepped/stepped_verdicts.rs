@@ -33,13 +33,13 @@ fn a_valid_run_says_what_it_has_not_tested_in_the_summary_the_report_and_the_res
     let (results, report) = (place.results(), place.read("report.html"));
     for line in [
         "Covered: ",
-        "Not tested: retries, admin requests, membership changes, restarts",
+        "Not tested: power failures, retries, admin requests, membership changes, restarts",
     ] {
         assert!(text.contains(line), "{text}");
     }
     assert!(report.contains("<td>not tested: it needs five nodes; use --node-count 5"));
     assert_eq!(
-        results["protocol_rules"][10]["gap"]["reason"],
+        results["protocol_rules"][11]["gap"]["reason"],
         "it needs five nodes"
     );
     assert!(place.schema("results").is_valid(&results));

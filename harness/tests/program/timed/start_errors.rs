@@ -74,3 +74,17 @@ fn a_wrong_ca_ends_the_start_of_a_system_with_a_text_protocol() {
         );
     }
 }
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_node_that_binds_an_ipv6_address_gets_a_hint() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let script = "import socket; socket.socket(socket.AF_INET6).bind(('::1', 7000)); input()";
+    let descriptor = format!(r#"{REGISTERS}command = ["python3", "-S", "-c", "{script}"]"#);
+    let path = place.write("system.toml", &descriptor);
+    for command in ["test --nemesis none", "doctor"] {
+        let text = error_of(&place, &format!("{command} {path}"));
+        assert!(text.contains("nodes have no IPv6 addresses"), "{text}");
+    }
+}

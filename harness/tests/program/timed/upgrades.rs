@@ -30,11 +30,12 @@ fn soak_every_node_is_upgraded_and_rolled_back_during_other_faults() {
         "partition",
         "--node-count",
         "3",
+        "--time-limit=12",
     ];
     let output = place
         .command(&arguments)
         // With this seed, the last upgrade is due three seconds before the end.
-        .args(["--time-limit", "12", "--rate", "100", "--seed", "4"])
+        .args(["--rate", "100", "--seed", "4"])
         .output()
         .unwrap();
     let (output_text, results) = (out(&output), place.results());

@@ -77,6 +77,30 @@ pub fn for_missing_functions(run: &Run<'_>) -> Option<AdviceRow> {
     })
 }
 
+/// Advice for a system whose writes work, but whose described `cas` has never succeeded.
+pub fn for_missing_cas(run: &Run<'_>) -> Option<AdviceRow> {
+    let successes = |f: &str| run.results.ops.by_f.get(f).map(|row| row.ok);
+    let others = &run.options.info.observations.other_workloads;
+    let has_register = others.iter().any(|name| name == "register");
+    (has_register && successes("cas") == Some(0) && successes("write") > Some(0)).then(|| {
+        let remedy = "--workload register, if the system has no compare-and-set (the run then lacks `cas`)";
+        AdviceRow::new("no-cas", "No cas succeeded.", remedy)
+    })
+}
+
+/// Advice for a search that has had too few rounds, if its clients are programs.
+pub fn for_client_retries(run: &Run<'_>) -> Option<AdviceRow> {
+    let mut gaps = run
+        .results
+        .protocol_rules
+        .iter()
+        .filter_map(|rule| rule.gap.as_ref());
+    let gap = gaps.find(|gap| gap.topic.as_deref() == Some(table::CLIENT_RETRIES))?;
+    let finding = format!("The rounds were slow, and {}.", gap.reason);
+    let remedy = gap.remedy.as_ref().filter(|_| run.results.is_only_stepped())?;
+    Some(AdviceRow::new(table::CLIENT_RETRIES, finding, remedy))
+}
+
 /// Advice for rounds in which too few operations returned a decided value.
 pub fn for_rounds(run: &Run<'_>, rule: &str) -> Option<AdviceRow> {
     let nodes = run.history.nodes.len() as f64;
@@ -118,12 +142,21 @@ pub fn for_unread_writes(run: &Run<'_>) -> Option<AdviceRow> {
         functions::effect(function) != Some(Effect::Conditional)
             && run.results.ops.by_f.get(function).is_none_or(|row| row.ok == 0)
     };
+    let log = run.results.search.as_ref().and_then(|search| search.log);
+    let has_kept_its_leader =
+        log.is_some_and(|it| it.acknowledged_writes > 0 && it.leader_changes == 0 && !it.is_leaderless);
     match run.dominant(never_works) {
         Some(dominant)
             if dominant.cause != Cause::TimedOut && !dominant.misses.iter().any(Miss::is_from_follower) =>
         {
             in_descriptor_or_load(run, &dominant)
         }
+        _ if has_kept_its_leader => Some(AdviceRow::new(
+            "no-leader-change",
+            "No other node took over while the leader was silent. That may be a liveness bug of the program, such as a \
+             candidate that waits for the replies of all nodes.",
+            "the logs in nodes/ of the run; --steps off tests the failover with timed faults instead",
+        )),
         _ => Some(AdviceRow::without_steps("")),
     }
 }

@@ -103,6 +103,7 @@ impl<'a> Proposers<'a> {
             .map_or(Duration::ZERO, |failover| failover.0);
         let deadline = Instant::now() + self.plan.config.client_timeout + failover;
         let mut pause = RETRY_PAUSE;
+        let mut is_decided = false;
         while Instant::now() < deadline && self.decrees.survivor().is_none() && !may_be_over() {
             if let Some(latency) = self.through_all(round, "propose", deadline).await {
                 self.latency = Some(match self.latency {
@@ -110,6 +111,7 @@ impl<'a> Proposers<'a> {
                     Some(earlier) => (earlier * 3 + latency) / 4,
                     None => latency,
                 });
+                is_decided = true;
                 break;
             }
             tokio::time::sleep_until(deadline.min(Instant::now() + pause)).await;
@@ -117,6 +119,16 @@ impl<'a> Proposers<'a> {
         }
         self.through_all(round, "read", Instant::now() + self.wave_timeout())
             .await;
+        let forgetful = self
+            .idle
+            .iter_mut()
+            .find(|it| it.has_forgotten(round) == Some(true));
+        // A learner that asks the acceptors needs a completed ballot, and the nodes that have exited.
+        if let Some(client) = forgetful.filter(|_| is_decided && !may_be_over()) {
+            client
+                .read_decision_again(round, self.plan.relearning_time_max())
+                .await;
+        }
     }
 
     /// Ends the operations that are still open. None of them reaches the nodes of the next round.

@@ -21,7 +21,11 @@ fn write(place: &Place, descriptor: &str) -> String {
 }
 
 fn failed_checks(place: &Place, descriptor: &str) -> String {
-    let output = doctor(place, &write(place, descriptor), &["--recovery-time", "2s"]);
+    let output = doctor(
+        place,
+        &write(place, descriptor),
+        &["--recovery-time=2s", "--client-timeout=20s"],
+    );
     assert_eq!(output.status.code(), Some(255), "{}", out(&output));
     out(&output)
 }
@@ -174,7 +178,11 @@ fn a_client_that_reaches_no_node_gets_no_rule_for_a_result() {
              ports = [7000]\nready.log = 'ready'\n[workload.register.read]\n{request}\n[workload.register.write]\n{request}"
         );
         let path = place.write("system.toml", &descriptor);
-        let text = out(&doctor(&place, &path, &["--recovery-time", "200ms"]));
+        let text = out(&doctor(
+            &place,
+            &path,
+            &["--recovery-time=200ms", "--client-timeout=20s"],
+        ));
         assert!(
             text.contains("expected null, was info") && !text.contains("empty = true"),
             "{text}"
@@ -202,7 +210,11 @@ answers = [{ match = 'is (\d+)', outcome = 'ok' }]"#;
     for (error, result) in [("unset", "null\n"), ("down", "expected null, was info")] {
         let changed = corrected.replace("echo unset", &format!("echo {error}"));
         let path = write(&place, &changed.replace("key-{key}", &format!("{error}-{{key}}")));
-        let text = out(&doctor(&place, &path, &["--recovery-time", "200ms"]));
+        let text = out(&doctor(
+            &place,
+            &path,
+            &["--recovery-time=200ms", "--client-timeout=20s"],
+        ));
         assert!(
             text.contains(&format!("before the first write: {result}")),
             "{text}"

@@ -148,7 +148,7 @@ fn a_long_transport_error_of_a_client_gets_no_rule_for_a_result() {
     let text = out(&doctor(
         &place,
         &descriptor,
-        &["--node-count", "1", "--recovery-time", "200ms"],
+        &["--node-count=1", "--recovery-time=200ms", "--client-timeout=20s"],
     ));
     assert!(
         text.contains("reports a failed call") && !text.contains("'^request"),

@@ -117,3 +117,41 @@ fn soak_the_turn_to_timed_faults_names_the_key() {
     let note = "timed faults, because no message between the nodes was seen: the descriptor lacks `localhost";
     assert!(text.contains(note) && !text.contains("Unix sockets"), "{text}");
 }
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_call_to_the_own_address_gets_the_key_only_for_the_port_of_another_node() {
+    require(&[NAMESPACES, PYTHON]);
+    two_at_a_time(["switch", "proxy"], |network| {
+        let place = Place::new();
+        let probing = include_str!("forwarding.py")
+            .replace(r#"call("localhost", closed"#, "call(socket.gethostname(), closed");
+        place.write("forwarding.py", &probing);
+        for (host, habit, needs_key) in [("{node}", "", true), ("{first}", "probes", false)] {
+            let path = place.write("system.toml", &forwarding(host, habit));
+            let options = "--nemesis none --op-limit 10 --evidence off --recovery-time 200ms";
+            let text = words_of_test(&place, &format!("{path} --network {network} {options}"));
+            assert_eq!(text.contains(KEY), needs_key, "{text}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn a_client_command_gets_the_key_if_its_node_listens_only_on_loopback() {
+    require(&[NAMESPACES, PYTHON]);
+    two_at_a_time([("loopback", true), ("", false)], |(habit, needs_key)| {
+        let place = Place::new();
+        place.write("forwarding.py", include_str!("forwarding.py"));
+        let command = "command = ['bash', '-c', 'exec 3<>/dev/tcp/{ip}/{port} && exit 1 # {key}']";
+        let descriptor = forwarding("{first}", habit)
+            .replace(r#"send = "GET {key}\n""#, command)
+            .replace(
+                r#"send = "SET {key} {value}\n""#,
+                &command.replace("{key}", "{key} {value}"),
+            );
+        let path = place.write("system.toml", &descriptor);
+        let text = out(&doctor(&place, &path, &["--recovery-time", "200ms"]));
+        assert_eq!(text.contains("localhost = true"), needs_key, "{text}");
+    });
+}
