@@ -1,7 +1,7 @@
 //! Executes a schedule: installs and heals each fault, and records every step with its evidence.
 //!
-//! Each fault runs in a separate task, so a slow restart does not delay other faults. When the run stops,
-//! every task heals its fault immediately. A fault that cannot be injected before its end time, such as a
+//! Each fault runs in a separate task, so a slow restart does not delay other faults. A task is large, so it starts only
+//! shortly before its fault. When the run stops, every task heals its fault immediately. A fault that cannot be injected before its end time, such as a
 //! kill of a node that is down, is recorded as skipped.
 //!
 //! Read next: `links` and `late` for network faults and `effect` for their rules; `nodes` for process faults;
@@ -48,7 +48,7 @@ use history::{Fault, FaultNote, FaultStep, Note};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::task::JoinSet;
+use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
 
 /// The run's recorder, which timestamps each step with the run's clock.
@@ -80,7 +80,8 @@ pub trait Journal: Send + Sync {
 pub struct Execution {
     /// The schedule as executed. Each fault records which node was the primary when it began. Faults that
     /// target the primary keep the role and record their actual start time, so that a replay hits the node
-    /// that is the primary at that time. An exploration of crash points is replaced by its power failures.
+    /// that is the primary at that time. An exploration of crash points is replaced by its power failures. A repeating
+    /// schedule has all periods that have begun.
     pub schedule: Schedule,
     /// The disk steps of all nodes with their counts. Empty if the schedule has no crash points.
     pub steps: Vec<(::disk::DiskStep, u64)>,
@@ -114,50 +115,75 @@ pub async fn execute(
 ) -> Execution {
     let crash_log = Arc::new(CrashLog::start(schedule, &cluster));
     let coordinator = Arc::new(FaultCoordinator::default());
-    let groups = Group::all(&schedule.faults, cluster.nodes());
-    let mut tasks = JoinSet::new();
-    for planned in &schedule.faults {
-        let task = Task {
-            planned: planned.clone(),
-            cluster: Arc::clone(&cluster),
-            journal: Arc::clone(&journal),
-            clients: Arc::clone(&clients),
-            stop: stop.clone(),
-            coordinator: Arc::clone(&coordinator),
-            crash_log: Arc::clone(&crash_log),
-            recovery: Recovery::Planned,
-            start,
-            failover_wait: failover_wait.clone(),
-            delay: Duration::ZERO,
-            hold: None,
-            group: planned.group.and_then(|number| groups.get(&number).cloned()),
-            primary: None,
-            ended_by: Arc::default(),
-            is_active: watch::Sender::default(),
-            waits_for_end: false,
-        };
-        tasks.spawn(task.run());
-    }
-    let mut executed = schedule.clone();
-    while let Some(result) = tasks.join_next().await {
-        match result {
-            Ok(done) => {
-                let mut faults = executed.faults.iter_mut();
-                if let Some(planned) = faults.find(|planned| planned.id == done.id) {
-                    *planned = done;
+    let (mut tasks, mut executed, mut periods) = (JoinSet::new(), Vec::new(), 0);
+    let mut period = schedule.period(0, 0);
+    let mut stopping = stop.clone();
+    'run: while !period.is_empty() {
+        let groups = Group::all(&period, cluster.nodes());
+        let group_of = |planned: &PlannedFault| planned.group.and_then(|number| groups.get(&number).cloned());
+        // The faults of a group follow its first fault, wherever that begins.
+        let begin_ms =
+            |planned: &PlannedFault| group_of(planned).map_or(planned.start_ms, |group| group.start_ms);
+        let mut order = Vec::from_iter(period.iter().map(begin_ms).zip(executed.len()..));
+        order.sort_unstable();
+        executed.append(&mut period);
+        periods += 1;
+        for (begin_ms, index) in order {
+            let delay = failover_wait.as_ref().map_or(Duration::ZERO, |wait| wait.delay());
+            let due = start + delay + Duration::from_millis(begin_ms).saturating_sub(LEAD_TIME);
+            while Instant::now() < due {
+                tokio::select! {
+                    _ = stopping.wait_for(|stop| *stop) => break 'run,
+                    () = tokio::time::sleep_until(due) => {}
+                    Some(result) = tasks.join_next() => store(result, &mut executed),
                 }
             }
-            Err(error) => tracing::error!("the task of a fault panicked: {error}"),
+            let task = Task {
+                planned: executed[index].clone(),
+                cluster: Arc::clone(&cluster),
+                journal: Arc::clone(&journal),
+                clients: Arc::clone(&clients),
+                stop: stop.clone(),
+                coordinator: Arc::clone(&coordinator),
+                crash_log: Arc::clone(&crash_log),
+                recovery: Recovery::Planned,
+                start,
+                failover_wait: failover_wait.clone(),
+                delay: Duration::ZERO,
+                hold: None,
+                group: group_of(&executed[index]),
+                primary: None,
+                ended_by: Arc::default(),
+                is_active: watch::Sender::default(),
+                waits_for_end: false,
+            };
+            tasks.spawn(async move { (index, task.run().await) });
+        }
+        if schedule.every_ms.is_some() {
+            period = schedule.period(periods, crash_log.reserve_ids(schedule));
         }
     }
-    crash_log.replace_explorations(&mut executed.faults);
-    executed.faults.sort_by_key(|planned| planned.start_ms);
+    while let Some(result) = tasks.join_next().await {
+        store(result, &mut executed);
+    }
+    crash_log.replace_explorations(&mut executed);
     Execution {
-        schedule: executed,
+        schedule: schedule.with_periods(periods, executed),
         steps: crash_log.steps(&cluster, cluster.nodes()),
         crashes: crash_log.crashes(),
     }
 }
+
+/// Replaces a planned fault with the result of its task.
+fn store(result: Result<(usize, PlannedFault), JoinError>, executed: &mut [PlannedFault]) {
+    match result {
+        Ok((index, done)) => executed[index] = done,
+        Err(error) => tracing::error!("the task of a fault panicked: {error}"),
+    }
+}
+
+/// The task of a fault starts this long before the fault.
+const LEAD_TIME: Duration = Duration::from_secs(1);
 
 /// The default timeout for a trigger, longer than any run.
 const TRIGGER_TIMEOUT: Duration = Duration::from_secs(30 * 24 * 3600);

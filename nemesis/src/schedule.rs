@@ -347,6 +347,9 @@ pub struct Schedule {
     /// Whether the schedule stands still while a system without `failover_ms` fails over.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_failovers: bool,
+    /// The period with which the faults repeat until the run stops. No fault ends later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub every_ms: Option<u64>,
     /// The faults.
     pub faults: Vec<PlannedFault>,
 }
@@ -402,6 +405,7 @@ impl Schedule {
             schema: SCHEMA.to_owned(),
             seed,
             waits_for_failovers: false,
+            every_ms: None,
             faults,
         }
     }

@@ -85,6 +85,7 @@ async fn change_membership(testbed: &Testbed, node: &str) -> Vec<FaultNote> {
         schema: SCHEMA.to_owned(),
         seed: 0,
         waits_for_failovers: false,
+        every_ms: None,
         faults: vec![PlannedFault {
             id: 1,
             ..PlannedFault::new(0, REMOVED_MS, fault)

@@ -24,8 +24,8 @@ const STEADY_INTERVAL: Duration = Duration::from_secs(5);
 /// kind; the rest is for slow clients, and for a fault that takes effect late.
 const JUDGED_TIME: Duration = Duration::from_secs(3);
 
-/// Maximum size of a schedule file; enough for a hundred thousand faults.
-const BYTES_MAX: u64 = 64 << 20;
+/// Maximum size of a schedule file; enough for the faults that a run has executed in a week.
+const BYTES_MAX: u64 = 1 << 30;
 
 /// The inputs that determine a schedule, besides the configuration.
 pub struct Inputs<'a> {
@@ -95,7 +95,9 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
             } else {
                 Schedule::generate
             };
-            let mut schedule = Schedule::generate_for(&request, &targets(config, system, layout)?, generate)?;
+            let targets = targets(config, system, layout)?;
+            let mut schedule =
+                Schedule::generate_period(&request, |it| Schedule::generate_for(it, &targets, generate))?;
             if let Some(lease) = lease.filter(|lease| !lease.is_zero()) {
                 schedule.outlast_lease(lease);
             }

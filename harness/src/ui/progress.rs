@@ -147,6 +147,17 @@ impl Progress {
         lock(&self.phase).status = Some(status);
     }
 
+    /// Shows the waits for a failover, because they make the main phase last longer than planned.
+    pub fn follow_failovers(&self, mut is_waiting: watch::Receiver<bool>) -> JoinHandle<()> {
+        let phase = Arc::clone(&self.phase);
+        tokio::spawn(async move {
+            while is_waiting.changed().await.is_ok() {
+                let status = "the faults wait until the system has failed over";
+                lock(&phase).status = is_waiting.borrow().then(|| status.to_owned());
+            }
+        })
+    }
+
     /// Starts to show operations, nodes and faults, until the recorder or the cluster is dropped.
     pub fn follow(
         &mut self,

@@ -41,6 +41,11 @@ impl FailoverWait {
         *self.is_waiting.borrow()
     }
 
+    /// Follows [`FailoverWait::is_waiting`].
+    pub fn subscribe(&self) -> watch::Receiver<bool> {
+        self.is_waiting.subscribe()
+    }
+
     /// The latest end of a main phase that was planned to end at this time.
     pub fn latest_end(&self, planned: Instant) -> Instant {
         planned + 2 * self.limit + Duration::from_secs(1)

@@ -18,7 +18,7 @@ pub(super) const SKIPPED: &str = "the rest of the group was skipped";
 /// The state that the faults of a group share.
 pub(super) struct Group {
     pub first: u32,
-    start_ms: u64,
+    pub start_ms: u64,
     /// Whether any fault of the group depends on the primary.
     names_primary: bool,
     state: watch::Sender<GroupState>,

@@ -17,7 +17,7 @@ use serde::de::IgnoredAny;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The maximum number of faults, far more than any run can inject.
+/// The most faults that repetitions may put into one period, far more than any run can inject in that time.
 const FAULTS_MAX: usize = 100_000;
 
 /// A schedule: which faults happen when.
@@ -68,14 +68,15 @@ impl Schedule {
                 "line 1: unknown schema {found:?}; this version reads {SCHEMA:?}"
             )));
         }
-        check_count(form.faults.len())?;
         let names = with_roles(nodes);
         let mut faults = Vec::new();
         let mut ids = BTreeSet::new();
+        let (mut line, mut counted) = (1, 0);
         for (raw, number) in form.faults.into_iter().zip(1..) {
             // Raw values are slices of the input, so their address gives the line.
             let offset = raw.get().as_ptr() as usize - text.as_ptr() as usize;
-            let line = text[..offset].matches('\n').count() + 1;
+            line += text[counted..offset].matches('\n').count();
+            counted = offset;
             let mut fault: PlannedFault =
                 serde_json::from_str(raw.get()).map_err(|error| form_error(&error, line))?;
             if fault.id == 0 {
@@ -92,17 +93,24 @@ impl Schedule {
             check(&fault, nodes, &names).map_err(fault_error)?;
             faults.push(fault);
         }
-        if let Some(every_ms) = form.every_ms {
-            let count = repeat::count(time_limit, every_ms, &faults)
+        let mut period_ms = None;
+        if let Some(every_ms) = form.every_ms.filter(|it| *it == 0 || !faults.is_empty()) {
+            let needed = repeat::count(time_limit, every_ms, &faults)
                 .map_err(|reason| Error(format!("line 1: {reason}")))?;
-            check_count(count.saturating_mul(faults.len()))?;
-            faults = repeat::repeat(count, every_ms, &faults);
+            let in_period = repeat::count_in_period(every_ms, &faults);
+            let count = needed.min(in_period);
+            period_ms = (count == in_period).then_some(every_ms * count as u64);
+            if count > 1 {
+                check_count(count * faults.len())?;
+                faults = repeat::repeat(count, every_ms, &faults);
+            }
         }
         faults.sort_by_key(|fault| fault.start_ms);
         Ok(Schedule {
             schema: SCHEMA.to_owned(),
             seed: form.seed,
             waits_for_failovers: form.waits_for_failovers,
+            every_ms: period_ms,
             faults,
         })
     }
@@ -126,7 +134,7 @@ impl Schedule {
 fn check_count(faults: usize) -> Result<(), Error> {
     if faults > FAULTS_MAX {
         Err(Error(format!(
-            "{faults} faults are too many; the limit is {FAULTS_MAX}"
+            "every_ms leads to {faults} faults within minutes, but the limit is {FAULTS_MAX}; raise every_ms"
         )))
     } else {
         Ok(())
@@ -203,8 +211,12 @@ mod tests {
         let error = Schedule::from_json(too_many, &nodes(), long).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "1000000 faults are too many; the limit is 100000"
+            "every_ms leads to 240000 faults within minutes, but the limit is 100000; raise every_ms"
         );
+        let slower = too_many.replacen('1', "100", 1);
+        let day = Schedule::from_json(&slower, &nodes(), Duration::from_secs(86_400)).unwrap();
+        assert!(day.faults.len() < 10_000);
+        assert_eq!(day.every_ms, Some(100 * day.faults.len() as u64));
     }
 
     #[test]
@@ -301,7 +313,7 @@ mod tests {
         let needs_both =
             "`give_up` skips the fault after `patience_ms` without the event of `when`; add both";
         for (fields, expected) in [
-            (r#""group": 0"#, "group is 0; it must be from 1 to 100000"),
+            (r#""group": 0"#, "group is 0; it must be from 1 to 1000000000"),
             (r#""give_up": true"#, needs_both),
             (r#""give_up": true, "when": {"operations": 5}"#, needs_both),
             (r#""give_up": true, "patience_ms": 5"#, needs_both),

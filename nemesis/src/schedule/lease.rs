@@ -15,6 +15,7 @@ impl Schedule {
     pub fn outlast_lease(&mut self, lease: Duration) {
         let lease_ms = u64::try_from(lease.as_millis()).unwrap_or(u64::MAX);
         let mut rng = stream(self.seed, STREAM);
+        let latest_ms = self.every_ms.unwrap_or(u64::MAX);
         let (mut kept, mut free_ms) = (0usize, 0);
         self.faults.retain_mut(|planned| {
             if !matches!(planned.fault, Fault::ClientPause { .. }) {
@@ -26,7 +27,9 @@ impl Schedule {
             kept += 1;
             if !kept.is_multiple_of(UNCHANGED_EVERY) {
                 let duration_ms = scaled(&mut rng, lease_ms, 1.2, 2.0);
-                planned.end_ms = planned.end_ms.max(planned.start_ms.saturating_add(duration_ms));
+                planned.end_ms = planned
+                    .end_ms
+                    .max(planned.start_ms.saturating_add(duration_ms).min(latest_ms));
             }
             free_ms = planned.end_ms.saturating_add(1);
             true

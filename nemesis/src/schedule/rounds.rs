@@ -132,6 +132,7 @@ impl Schedule {
             schema: self.schema.clone(),
             seed: self.seed,
             waits_for_failovers: false,
+            every_ms: None,
             faults: faults.map(relative).collect(),
         }
     }

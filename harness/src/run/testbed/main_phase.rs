@@ -26,7 +26,8 @@ impl Testbed {
         self.enter(Phase::Run, Some(duration));
         let limit = Duration::from_nanos(FAILOVER_WAIT_NS);
         let wait = FailoverWait::new(&timed.schedule, self.recorder.clone(), limit);
-        if wait.is_some() {
+        if let Some(wait) = &wait {
+            self.tasks.push(self.progress.follow_failovers(wait.subscribe()));
             let measured = plan.system.failover.map_or(Duration::ZERO, |it| it.0);
             self.recorder.follow_progress(measured)?;
         }

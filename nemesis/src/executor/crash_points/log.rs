@@ -134,6 +134,15 @@ impl CrashLog {
         state.last_id
     }
 
+    /// Reserves the ids for a further period of the schedule, and returns their offset. It is even, to keep their parity.
+    pub fn reserve_ids(&self, schedule: &Schedule) -> u32 {
+        let ids = schedule.faults.iter().map(|planned| planned.id);
+        let mut state = self.state();
+        let offset = state.last_id.saturating_add(state.last_id % 2);
+        state.last_id = offset.saturating_add(ids.max().unwrap_or(0));
+        offset
+    }
+
     /// Records a power failure of the exploration with this id.
     pub fn add_explored(&self, exploration: u32, planned: PlannedFault) {
         self.state().explored.push((exploration, planned));

@@ -2,6 +2,7 @@
 
 use crate::package::{check_range, clock, disk, packet};
 use crate::role::{self, OTHERS, REST};
+use crate::schedule::repeat::END_MS_MAX;
 use crate::{Error, PlannedFault, Trigger, invalid};
 use ::disk::{CrashPoint, DiskRequest, Operation};
 use cluster::network::CLIENT;
@@ -9,15 +10,12 @@ use descriptor::compile_pattern;
 use history::fault::{ClientSet, DiskEffect, Link, PacketMatch};
 use history::{Fault, Flap};
 
-/// A week, the longest run.
-const END_MS_MAX: u64 = 7 * 24 * 3600 * 1000;
-
 /// The maximum pause during a node's startup. A start is never cancelled, so the pause can delay the end of
 /// the run.
 const STOPPED_MS_MAX: u64 = 10_000;
 
-/// The maximum group number, equal to the maximum number of faults.
-const GROUP_MAX: u32 = 100_000;
+/// The maximum group number. Each repetition in the stored schedule of a long run has new numbers.
+const GROUP_MAX: u32 = 1_000_000_000;
 
 /// Validates a fault for a cluster of `nodes`. `names` are the valid names, including roles.
 pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Result<(), Error> {
