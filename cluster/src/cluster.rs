@@ -60,7 +60,7 @@ pub use virtual_time::VirtualClocks;
 
 use crate::access::{self, Access};
 use crate::error::{Context, Error, failure};
-use crate::log::{LogMatch, LogWatch};
+use crate::log::{LogLines, LogWatch};
 use crate::network::{Addressing, Network};
 use crate::node_files::NodeFiles;
 use crate::threads::lock;
@@ -511,7 +511,7 @@ impl Cluster {
     ///
     /// # Panics
     /// If there is no such node.
-    pub fn follow_log(&self, node: &str, pattern: LinePattern) -> UnboundedReceiver<LogMatch> {
+    pub fn follow_log(&self, node: &str, pattern: LinePattern) -> LogLines {
         self.node(node).watches.follow(pattern)
     }
 

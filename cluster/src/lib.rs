@@ -65,7 +65,7 @@ pub use cluster::{
 pub use error::{Error, Missing};
 pub use files::{digest, ensure_dir};
 pub use hosts::{HostList, Hosts};
-pub use log::{LineFollower, LogMatch, LogStream, LogWatch};
+pub use log::{LineFollower, LogLines, LogMatch, LogStream, LogWatch};
 pub use machine::remote::capabilities::RemoteCapabilities;
 pub use machine::{NodeBreakpoint, NodeClock, NodeDisk};
 pub use network::{Backend, LinkCounters, LinkRule, Network, RuleCounters, RuleId};

@@ -8,12 +8,14 @@
 //! All starts of a node append to the same files, separated by notes from the harness. [`LogWatch`] waits for
 //! a line, and `tail` reads the last lines.
 
+mod queue;
 mod tail;
 mod watch;
 
+pub use queue::{LogLines, LogMatch};
 pub use tail::{last_lines, last_output};
 pub(crate) use watch::Watches;
-pub use watch::{LineFollower, LogMatch, LogStream, LogWatch};
+pub use watch::{LineFollower, LogStream, LogWatch};
 
 use protocols::secret;
 use std::fs::File;

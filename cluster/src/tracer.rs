@@ -24,6 +24,7 @@ pub mod file_calls;
 mod filters;
 mod handler;
 mod ignored_signals;
+pub mod java;
 mod links;
 mod new_programs;
 pub mod page;

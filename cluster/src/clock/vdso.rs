@@ -146,7 +146,7 @@ fn sample(tracing: &Tracing) -> Result<Sample, Error> {
     date.env_clear()
         .envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
     tracing.apply_to(&mut date);
-    if let Some(descriptor) = tracing.descriptor {
+    for &descriptor in &tracing.descriptors {
         crate::kernel::pass_descriptor(&mut date, descriptor);
     }
     probe::sample(date)

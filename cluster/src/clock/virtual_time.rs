@@ -82,6 +82,7 @@ pub fn create(
         moment_ns: 0,
         seed: 0,
         has_one_processor: false,
+        has_repeatable_java: true,
         file_times: FileTimes::new()?,
     };
     clocks.advance_to(0)?;
@@ -109,6 +110,7 @@ pub struct Clocks {
     moment_ns: i128,
     seed: u64,
     pub has_one_processor: bool,
+    pub has_repeatable_java: bool,
     file_times: FileTimes,
 }
 
@@ -142,6 +144,7 @@ impl NodeTime {
             let start = Start {
                 seed: key([all.seed, self.node as u64, node.starts, 0]),
                 is_first: node.starts == 1,
+                has_repeatable_java: all.has_repeatable_java,
             };
             node.clock
                 .prepare_start(shared_memory, &start, &all.file_times.marks)?;
@@ -232,6 +235,10 @@ impl NodeTime {
         self.all().nodes[self.node].clock.has_met_occupied_port()
     }
 
+    pub fn has_started_java(&self) -> bool {
+        self.all().nodes[self.node].clock.has_started_java()
+    }
+
     pub fn unserved_source(&self) -> Option<&'static str> {
         self.all().nodes[self.node].unserved_source
     }
@@ -240,6 +247,14 @@ impl NodeTime {
     pub fn has_early_short_wait(&self) -> bool {
         let node = &self.all().nodes[self.node];
         !node.is_paused && node.assistance.has_early_short_wait(&node.clock.status())
+    }
+
+    /// Whether [`Sleep::Unlikely`] would end a short wait.
+    pub fn has_due_short_wait(&self) -> bool {
+        let node = &mut self.all().nodes[self.node];
+        !node.is_paused
+            && node.assistance.is_due()
+            && node.assistance.short_wait_ns(&node.clock.status()).is_some()
     }
 
     /// Lets the time pass that the node's runtime needs, and returns whether the node is idle.

@@ -1,7 +1,7 @@
 //! Whether nodes are idle: none of their threads can make progress without a message or a timer.
 //!
 //! This works with running clocks and without the sandbox too. While the clocks are stopped, all functions also
-//! end waits of up to 100 microseconds, expire overdue timers, and move the clock of a node that stays busy.
+//! end waits of up to 100 microseconds, and expire overdue timers.
 //!
 //! Read next: `process::activity` for the threads, `clock::virtual_time` for the short waits.
 
@@ -43,6 +43,13 @@ impl Cluster {
         // Output on its way through a terminal wakes the harness only later.
         let flush = |node: &Node| node.lock().process.as_ref()?.has_terminal_output();
         let is_asleep = test() && (nodes.iter().filter_map(flush).count() == 0 || test());
+        // Only a node that is busy itself gets more than its number of short waits. Otherwise a node that polls would gain
+        // time while the machine is slow with another node.
+        for (index, node) in nodes.iter().enumerate().filter(|_| !is_asleep) {
+            if stopped_time(node).is_some_and(|time| time.has_due_short_wait()) {
+                self.is_idle(index);
+            }
+        }
         let sleep = if is_asleep { if_asleep } else { Sleep::Unlikely };
         let times = times.iter();
         times.fold(sleep == Sleep::Certain, |is_idle, time| {

@@ -82,6 +82,12 @@ impl Cluster {
             nodes,
         })
     }
+
+    /// Whether a node has run a JVM on its present virtual clock.
+    pub fn has_started_java(&self) -> bool {
+        let mut times = self.shared.nodes.iter().filter_map(super::idle::stopped_time);
+        times.any(|time| time.has_started_java())
+    }
 }
 
 impl VirtualClocks {
@@ -129,6 +135,13 @@ impl VirtualClocks {
     pub fn use_one_processor(&self, has_one: bool) {
         if let Some(time) = self.nodes.first() {
             time.all().has_one_processor = has_one;
+        }
+    }
+
+    /// Whether the JVMs of later starts get options with which their times and their generators follow the seed.
+    pub fn make_java_repeatable(&self, is_repeatable: bool) {
+        if let Some(time) = self.nodes.first() {
+            time.all().has_repeatable_java = is_repeatable;
         }
     }
 

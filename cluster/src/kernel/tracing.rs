@@ -27,8 +27,8 @@ pub struct Tracing {
     pub has_one_processor: bool,
     /// The place of the program's process ID in the range of its node.
     pub pid_per_mille: Option<u32>,
-    /// A descriptor that the program must inherit.
-    pub descriptor: Option<RawFd>,
+    /// The descriptors that the program must inherit.
+    pub descriptors: Vec<RawFd>,
     /// The mount namespace of a private view, for a program that does not enter the namespaces of a node.
     pub mounts: Option<Arc<OwnedFd>>,
 }
@@ -53,7 +53,7 @@ impl Tracing {
             traps_counter: false,
             has_one_processor: false,
             pid_per_mille: None,
-            descriptor: None,
+            descriptors: Vec::new(),
             mounts: None,
         }
     }

@@ -5,13 +5,13 @@
 //! two thread wake-ups between the node's write and the waiting task. Notes from the harness are not matched.
 
 use super::Line;
+use super::queue::{self, LineSender, LogLines, LogMatch};
 use crate::threads::lock;
 use history::text::{visible, without_terminal_codes};
 use regex::bytes::Regex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
-use tokio::sync::mpsc;
 
 /// Maximum length of a reported line.
 const LINE_CHARS: usize = 300;
@@ -25,23 +25,10 @@ pub enum LogStream {
     Stderr,
 }
 
-/// A matching line.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LogMatch {
-    /// The stream on which the line appeared.
-    pub stream: LogStream,
-    /// When the end of the line arrived, in nanoseconds on the run's clock.
-    pub at_ns: u64,
-    /// The line's text without colours, safe to print on a terminal and truncated to 300 characters.
-    pub line: String,
-    /// The same without the truncation, if the line is long.
-    pub long_line: Option<String>,
-}
-
 /// A subscription to the next matching line. Dropping it cancels the subscription.
 #[derive(Debug)]
 pub struct LogWatch {
-    matched: mpsc::UnboundedReceiver<LogMatch>,
+    matched: LogLines,
 }
 
 impl LogWatch {
@@ -97,7 +84,7 @@ impl std::fmt::Debug for LineSink {
 #[derive(Debug)]
 struct Waiter {
     pattern: Regex,
-    matches: mpsc::UnboundedSender<LogMatch>,
+    matches: LineSender,
     /// Whether the subscriber wants all matching lines or only the next.
     wants_all: bool,
 }
@@ -120,12 +107,12 @@ impl Watches {
     }
 
     /// Reports all lines that match, starting now, until the receiver is dropped.
-    pub fn follow(&self, pattern: Regex) -> mpsc::UnboundedReceiver<LogMatch> {
+    pub fn follow(&self, pattern: Regex) -> LogLines {
         self.push(pattern, true)
     }
 
-    fn push(&self, pattern: Regex, wants_all: bool) -> mpsc::UnboundedReceiver<LogMatch> {
-        let (matches, receiver) = mpsc::unbounded_channel();
+    fn push(&self, pattern: Regex, wants_all: bool) -> LogLines {
+        let (matches, receiver) = queue::new();
         let mut waiting = lock(&self.0.waiting);
         waiting.retain(|other| !other.matches.is_closed());
         waiting.push(Waiter {
@@ -203,11 +190,11 @@ impl Watches {
         };
         let mut waiting = lock(&self.0.waiting);
         waiting.retain(|waiter| {
-            if waiter.pattern.is_match(line) {
-                waiter.matches.send(found()).is_ok() && waiter.wants_all
-            } else {
-                !waiter.matches.is_closed()
+            let is_match = waiter.pattern.is_match(line);
+            if is_match {
+                waiter.matches.send(found());
             }
+            (waiter.wants_all || !is_match) && !waiter.matches.is_closed()
         });
         self.0.any.store(!waiting.is_empty(), Ordering::Release);
     }
@@ -236,17 +223,17 @@ mod tests {
             Duration::from_nanos(1),
         ));
         assert!(
-            watch.matched.try_recv().is_err(),
+            watch.matched.take().0.is_empty(),
             "earlier lines do not count, and this one does not match"
         );
         observe(Line::whole(
             b"\xff n1 became \x1b leader",
             Duration::from_nanos(2),
         ));
-        assert!(watch.matched.try_recv().is_err());
+        assert!(watch.matched.take().0.is_empty());
         observe(Line::whole(b"\xff\x1b n1 became leader", Duration::from_nanos(3)));
         observe(Line::whole(b"became leader", Duration::from_nanos(4)));
-        let reported = watch.matched.try_recv().unwrap();
+        let reported = watch.matched.take().0.remove(0);
         assert_eq!((reported.stream, reported.at_ns), (LogStream::Stderr, 3));
         assert_eq!(reported.line, "\u{fffd}\\u{1b} n1 became leader");
     }
@@ -259,10 +246,7 @@ mod tests {
         observe(Line::whole(b"became leader", Duration::ZERO));
         observe(Line::whole(b"something else", Duration::from_nanos(1)));
         observe(Line::whole(b"no longer leader", Duration::from_nanos(2)));
-        let mut lines = Vec::new();
-        while let Ok(matched) = matches.try_recv() {
-            lines.push((matched.at_ns, matched.line));
-        }
+        let lines = Vec::from_iter(matches.take().0.into_iter().map(|it| (it.at_ns, it.line)));
         let expected: [(u64, &str); 2] = [(0, "became leader"), (2, "no longer leader")];
         assert_eq!(lines, expected.map(|(at_ns, line)| (at_ns, line.to_owned())));
         drop(matches);

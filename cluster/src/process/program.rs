@@ -174,7 +174,7 @@ impl Program {
             kernel::limit_file_locks(&mut command, tag);
         }
         let (mut child, leader, supervised) =
-            supervised::start(|| Ok(spawn(command, &scope, spec.dir, None)?.0))?;
+            supervised::start(|| Ok(spawn(command, &scope, spec.dir, Vec::new())?.0))?;
         // The marker remains for the reaper. It does not distinguish two starts of the same program.
         let scope = tag.map_or(scope, ProcessScope::Tag);
         let tree = ProcessTree { scope, leader };

@@ -77,7 +77,7 @@ impl Process {
                 command,
                 scope,
                 spec.working_dir(),
-                tracing.and_then(|it| it.descriptor),
+                tracing.map(|it| it.descriptors.clone()).unwrap_or_default(),
             )?;
             pid_in_namespace = pid;
             Ok(child)
@@ -185,10 +185,10 @@ pub(super) fn spawn(
     mut command: std::process::Command,
     scope: &ProcessScope,
     dir: &Path,
-    inherited: Option<RawFd>,
+    inherited: Vec<RawFd>,
 ) -> io::Result<(tokio::process::Child, Option<Pid>)> {
     let start = move |mut command: std::process::Command| {
-        if let Some(descriptor) = inherited {
+        for &descriptor in &inherited {
             kernel::pass_descriptor(&mut command, descriptor);
         }
         tokio::process::Command::from(command).kill_on_drop(true).spawn()

@@ -5,11 +5,12 @@
 //! and the harness learns the name of the source from the page.
 //!
 //! Read next: `timeouts` for waits and timers, `sources` for other times, `random` for random bytes, `signals`
-//! for the side effects of reading the time stamp counter, `new_programs` for addresses and `rdrand`.
+//! for the side effects of reading the time stamp counter, `new_programs` for addresses and `rdrand`, `java` for JVMs.
 
 use super::calls::{Call, Format, Meaning};
 use super::descriptors::{Descriptors, Source};
 use super::filters::{Filters, Progress};
+use super::java;
 use super::new_programs::NewPrograms;
 use super::page::{Deadlines, PageReader, Seed};
 use super::processes::{self, Processes};
@@ -48,6 +49,8 @@ pub struct Emulation {
     signals: Signals,
     random: Random,
     counter: Counter,
+    /// The path at which programs find the Java agent.
+    java_agent: String,
     /// Whether the node is still loading its program for the first time in the round. Until then, no file has a time
     /// from the round. Interpreters examine hundreds of files while they load, so it pays to ignore these calls.
     is_loading: bool,
@@ -63,7 +66,7 @@ fn opens_for_writing(thread: Tracee, path: u64, flags: u64) -> bool {
 
 impl Emulation {
     /// The only function that allocates.
-    pub fn new(counter: Counter) -> Emulation {
+    pub fn new(counter: Counter, java_agent: String) -> Emulation {
         Emulation {
             processes: Processes::new(),
             descriptors: Descriptors::new(),
@@ -73,6 +76,7 @@ impl Emulation {
             signals: Signals::new(),
             random: Random::new(Seed::default()),
             counter,
+            java_agent,
             is_loading: true,
             refused_ring: None,
         }
@@ -119,6 +123,16 @@ impl Emulation {
         self.signals.note_exec(process);
         self.random.fill_start_bytes(process);
         self.new_programs.note_exec(process, self.random.side_number());
+    }
+
+    /// Call this when a new program has mapped its page. A program that cannot do so would not find the Java agent either.
+    pub fn note_mapped_page(&self, process: Tracee, page: &PageReader) {
+        if java::is_launcher(process) {
+            page.report_java();
+            if page.start().is_some_and(|start| start.has_repeatable_java) {
+                java::add_options(process, &self.java_agent, self.random.side_number());
+            }
+        }
     }
 
     /// Forgets a thread that has exited.

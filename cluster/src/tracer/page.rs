@@ -70,8 +70,10 @@ const SPENT_IN_TRACER: u64 = 544;
 const DEADLINES: u64 = 552;
 const UNSERVED: u64 = 592;
 const HAS_OCCUPIED_PORT: u64 = 600;
+const HAS_STARTED_JAVA: u64 = 608;
 const SEED: u64 = 640;
 const IS_FIRST_START: u64 = 672;
+const HAS_REPEATABLE_JAVA: u64 = 680;
 const PAGE_BYTES: u64 = 4096;
 
 /// The time that a read of a virtual clock takes, as in the clock code. Runtimes time their own instructions in loops that
@@ -193,6 +195,8 @@ pub struct Start {
     pub seed: Seed,
     /// Whether the node has not yet run in this round.
     pub is_first: bool,
+    /// Whether JVMs get the options of `tracer::java`.
+    pub has_repeatable_java: bool,
 }
 
 /// A jump of the wall clock into the past.
@@ -331,13 +335,19 @@ impl PageWriter {
         self.words.read(HAS_OCCUPIED_PORT) == [1]
     }
 
-    /// Sets the limit of [`Usage::spent_in_vdso_ns`], beyond which a read takes only a nanosecond.
+    pub fn has_started_java(&self) -> bool {
+        self.words.read(HAS_STARTED_JAVA) == [1]
+    }
+
+    /// Sets the limit of [`Usage::spent_in_vdso_ns`], beyond which a read takes only 10 nanoseconds.
     pub fn limit_reads(&self, limit_ns: i128) {
         self.words.write(SPENT_LIMIT, &[limit_ns]);
     }
 
     pub fn set_start(&self, start: &Start) -> io::Result<()> {
         self.words.write(IS_FIRST_START, &[start.is_first.into()]);
+        self.words
+            .write(HAS_REPEATABLE_JAVA, &[start.has_repeatable_java.into()]);
         self.file.write_all_at(&start.seed, SEED)
     }
 
@@ -485,11 +495,20 @@ impl PageReader {
         self.words.write(HAS_OCCUPIED_PORT, &[1]);
     }
 
+    pub fn report_java(&self) {
+        self.words.write(HAS_STARTED_JAVA, &[1]);
+    }
+
     pub fn start(&self) -> Option<Start> {
         let mut seed = Seed::default();
         self.file.read_exact_at(&mut seed, SEED).ok()?;
         let is_first = self.words.read(IS_FIRST_START) == [1];
-        Some(Start { seed, is_first })
+        let has_repeatable_java = self.words.read(HAS_REPEATABLE_JAVA) == [1];
+        Some(Start {
+            seed,
+            is_first,
+            has_repeatable_java,
+        })
     }
 
     /// The time to show for a file that has changed at a true time. `None` if that was before the first mark.

@@ -76,7 +76,7 @@ fn first_mistake(relays: u32, is_idle: impl Fn(&Cluster) -> bool) -> Option<u32>
         cluster.start_all().await.unwrap();
         eventually("everything is idle", || cluster.is_harness_idle());
         let mut logs = ["n1", "n2"].map(|node| cluster.follow_log(node, LinePattern::new("done").unwrap()));
-        let mut has_ended = || logs.iter_mut().any(|log| log.try_recv().is_ok());
+        let mut has_ended = || logs.iter_mut().any(|log| !log.take().0.is_empty());
         mistake = (0..relays).find(|relay| {
             shared
                 .write_all_at(&(1 + relay % HOPS_MAX).to_ne_bytes(), 0)

@@ -22,6 +22,7 @@ mod printing;
 mod private_view;
 mod pysyncobj;
 mod reads;
+mod repeated_sources;
 pub mod replays;
 pub mod resets;
 mod saves;

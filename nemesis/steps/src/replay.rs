@@ -271,7 +271,7 @@ impl<'a> Replay<'a> {
         }
         let differs = pattern.content().is_some_and(|expected| {
             // A step that was written by hand may give only a part of the text.
-            let may_be_part = pattern.sent_in.is_none() || pattern.before_compressed_body().is_some();
+            let may_be_part = pattern.sent_in.is_none() || pattern.compared_bytes.is_some();
             let is_part = may_be_part && content.includes(&expected) || content.is_quoted_by(&expected);
             let keys = (self.file.key, trace.key);
             !is_part

@@ -1,10 +1,11 @@
 //! A step file: the steps of a round in a form that people can read and write, and that `replay` can follow.
 //!
 //! Its actions name nodes by name, and messages by their link, their content and the step that sent them. `json` and `line`
-//! have the format.
+//! have the format, and `migration` reads its earlier version.
 
 mod json;
 mod line;
+mod migration;
 
 use serde_json::Value;
 
@@ -20,8 +21,10 @@ pub struct StepFile {
     pub nodes: Vec<String>,
     /// The workload of the recorded run, if the user had chosen one.
     pub workload: Option<String>,
-    /// How the nodes of the recorded round ran.
+    /// How the nodes of the recorded round ran. A condition that is unknown has its default.
     pub conditions: Conditions,
+    /// The same, but each unknown condition has its other value.
+    pub alternatives: Conditions,
     /// How often the steps failed when they were recorded.
     pub reliability: Option<Reliability>,
     /// The key of the recorded round, which its messages may contain.
@@ -66,6 +69,8 @@ pub(crate) struct Pattern {
     pub(crate) from: String,
     pub(crate) to: String,
     pub(crate) text: Option<String>,
+    /// The length of the beginning of `text` that is compared. `None` for the whole text.
+    pub(crate) compared_bytes: Option<usize>,
     pub(crate) hex: Option<String>,
     pub(crate) bytes: Option<usize>,
     /// The number of the step in which the message was sent or copied.
@@ -124,6 +129,7 @@ impl StepFile {
             nodes: trace.nodes.clone(),
             workload: None,
             conditions: trace.conditions,
+            alternatives: trace.conditions,
             reliability: trace.reliability,
             key: trace.key,
             seed: trace.seed,
@@ -267,6 +273,7 @@ impl Pattern {
             from: trace.nodes[message.from].clone(),
             to: trace.nodes[message.to].clone(),
             text: message.text.clone(),
+            compared_bytes: None,
             hex: message.hex.clone().filter(|_| is_binary),
             bytes: is_binary.then_some(message.bytes),
             sent_in: Some(message.sent + 1),
@@ -274,30 +281,12 @@ impl Pattern {
         }
     }
 
-    /// Older files spell a compressed body of HTTP or WebSocket in hexadecimal, where a message now has its text. Returns
-    /// the text before such a body.
-    pub(crate) fn before_compressed_body(&self) -> Option<&str> {
-        const HEADERS: [&str; 5] = ["1f8b08", "7801", "785e", "789c", "78da"];
-        let text = self.text.as_deref().filter(|_| self.sent_in.is_some())?;
-        let is_group = |word: &str| word.len() == 8 && word.bytes().all(|it| it.is_ascii_hexdigit());
-        let mut start = 0;
-        for word in text.split([' ', '\n']) {
-            if is_group(word) && HEADERS.iter().any(|header| word.starts_with(header)) {
-                return Some(text[..start].trim_end());
-            }
-            start += word.len() + 1;
-        }
-        None
-    }
-
     /// The expected content. `None` if any content will do.
     pub(crate) fn content(&self) -> Option<Content> {
         let hex = self.hex.as_deref();
         match (&self.text, self.bytes.or(hex.map(|hex| hex.len() / 2))) {
-            (Some(text), _) => match self.before_compressed_body() {
-                Some("") => None,
-                start => Some(Content::text(start.unwrap_or(text))),
-            },
+            (Some(_), _) if self.compared_bytes == Some(0) => None,
+            (Some(text), _) => Some(Content::text(&text[..self.compared_bytes.unwrap_or(text.len())])),
             (None, size) => size.map(|size| Content::binary(hex.unwrap_or_default(), size)),
         }
     }

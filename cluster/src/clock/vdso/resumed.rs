@@ -52,7 +52,7 @@ impl ResumedClock {
             None,
             translation,
         )?;
-        tracer.tracing.descriptor = descriptor;
+        tracer.tracing.descriptors.extend(descriptor);
         Ok(self.running.insert((tracer, page)).0.tracing.clone())
     }
 }

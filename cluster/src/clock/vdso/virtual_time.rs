@@ -2,7 +2,7 @@
 //!
 //! A run may stop the clocks without having planned any clock fault. So this clock needs no prepared mounts: its
 //! page is a file in the node's own `/dev/shm`, and its tracer has an abstract socket. Outside the sandbox, the node
-//! inherits a descriptor of the page.
+//! inherits a descriptor of the page. The Java agent takes the same ways.
 
 use crate::clock::ClockScope;
 use crate::error::{Context, Error, failure};
@@ -14,17 +14,20 @@ pub use crate::tracer::page::{Mark, Seed, Start, Usage, VirtualTime};
 pub use crate::tracer::sources::Counter;
 pub use crate::tracer::timeouts::Expiry;
 use crate::tracer::{self, Tracer, Translation};
-use crate::tracer::{Redirection, calls};
+use crate::tracer::{Redirection, calls, java};
 use nix::libc::sock_filter;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::Pid;
+use std::fs::{self, File, Permissions};
+use std::io::{self, Write};
 use std::os::fd::{AsRawFd, RawFd};
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::Arc;
-use std::{fs, io};
 
 const PAGE_FILE: &str = ".harness-clock";
+const JAVA_AGENT_FILE: &str = ".harness-seeds.jar";
 pub(super) const SCOPE: ClockScope = ClockScope::WallAndMonotonic;
 
 /// The time that reads through the vDSO may take while a node is busy. Later reads take almost no time. Otherwise the
@@ -63,10 +66,21 @@ pub(super) fn create_page(shared_memory: Option<&Path>) -> io::Result<PageWriter
 
 /// The path at which programs find their page. Outside the sandbox, they inherit a descriptor.
 pub(super) fn page_path(descriptor: Option<RawFd>) -> String {
+    path(descriptor, PAGE_FILE)
+}
+
+fn path(descriptor: Option<RawFd>, name: &str) -> String {
     match descriptor {
         Some(descriptor) => format!("/proc/self/fd/{descriptor}"),
-        None => format!("{SHARED_MEMORY}/{PAGE_FILE}"),
+        None => format!("{SHARED_MEMORY}/{name}"),
     }
+}
+
+/// The node's programs may change to another user.
+fn write_java_agent(mut file: File) -> io::Result<File> {
+    file.write_all(java::AGENT)?;
+    file.set_permissions(Permissions::from_mode(0o444))?;
+    Ok(file)
 }
 
 /// The state of a virtual clock at one moment.
@@ -82,6 +96,8 @@ pub struct Status {
 pub struct VirtualClock {
     tracer: Tracer,
     page: PageWriter,
+    /// `None` in the sandbox.
+    java_agent: Option<File>,
     time: VirtualTime,
     /// Replaces the tracer's filter while the harness watches the saves.
     saves_filter: Option<Arc<[sock_filter]>>,
@@ -102,20 +118,27 @@ impl VirtualClock {
         let descriptor = (!in_sandbox).then(|| page.file().as_raw_fd());
         let redirection = redirection.with_page(&page_path(descriptor));
         let socket = tracer::abstract_socket()?;
-        let (calls, emulation) = (calls::calls_when_stopped(), Some(Emulation::new(counter)));
+        let java_agent = (!in_sandbox)
+            .then(|| write_java_agent(memfd_create("agent", MFdFlags::MFD_CLOEXEC)?.into()))
+            .transpose()?;
+        let emulation = Emulation::new(
+            counter,
+            path(java_agent.as_ref().map(File::as_raw_fd), JAVA_AGENT_FILE),
+        );
         let mut tracer = Tracer::start(
             node,
             page.file(),
             &socket,
             &redirection,
-            &calls,
-            emulation,
+            &calls::calls_when_stopped(),
+            Some(emulation),
             translation,
         )?;
-        tracer.tracing.descriptor = descriptor;
+        tracer.tracing.descriptors.extend(descriptor);
         Ok(VirtualClock {
             tracer,
             page,
+            java_agent,
             time,
             saves_filter: None,
         })
@@ -129,7 +152,11 @@ impl VirtualClock {
         start: &Start,
         marks: &[Mark],
     ) -> io::Result<()> {
-        if shared_memory.is_some() {
+        if let Some(directory) = shared_memory {
+            let agent = directory.join(JAVA_AGENT_FILE);
+            // The node may have replaced the file with a link.
+            let _ = fs::remove_file(&agent);
+            write_java_agent(File::create_new(agent)?)?;
             let page = create_page(shared_memory)?;
             self.time.advanced_ns = self.status().now_ns;
             self.page = page;
@@ -168,6 +195,10 @@ impl VirtualClock {
 
     pub fn has_met_occupied_port(&self) -> bool {
         self.page.has_met_occupied_port()
+    }
+
+    pub fn has_started_java(&self) -> bool {
+        self.page.has_started_java()
     }
 
     pub fn renew_budget(&self, usage: &Usage) {
@@ -212,6 +243,9 @@ impl VirtualClock {
     pub fn tracing(&self) -> Tracing {
         let mut tracing = self.tracer.tracing.clone();
         tracing.filter = self.saves_filter.clone().unwrap_or(tracing.filter);
+        tracing
+            .descriptors
+            .extend(self.java_agent.as_ref().map(File::as_raw_fd));
         tracing
     }
 

@@ -1,5 +1,7 @@
-//! Lets the time pass that a runtime needs within a step: it sleeps for microseconds to let another thread run, or
-//! spins until the clock moves.
+//! Lets the time pass that a runtime needs within a step: it sleeps for microseconds to let another thread run.
+//!
+//! A node that only computes gains no time, so it sees the same times on a fast and on a slow machine. A spin on the clock ends
+//! through the time that its reads take, or in a later step.
 
 use crate::clock::vdso::virtual_time::{Expiry, Status, VirtualClock};
 use std::io;
@@ -12,11 +14,6 @@ const EARLY_WAITS_MAX: u32 = 2;
 
 /// How often the short waits of a busy node end, because a running thread may spin until a waiting thread acts.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
-
-/// A node that has been busy for this many intervals may be waiting for a clock that it reads only rarely.
-const SPINNING_INTERVALS: u32 = 25;
-/// The time that passes for such a node in each further interval.
-const SPIN_NS: i128 = 200_000;
 
 /// What is known about whether all threads of a node wait.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,9 +30,6 @@ pub struct Assistance {
     /// The deadline of the short wait at which the node became idle. That wait is an ordinary timeout.
     polling_ns: Option<i128>,
     busy_since: Option<Instant>,
-    busy_intervals: u32,
-    /// The time that the node's reads had taken when it was last idle.
-    spent_ns: i128,
 }
 
 impl Assistance {
@@ -47,7 +41,7 @@ impl Assistance {
         self.short_waits < EARLY_WAITS_MAX && self.short_wait_ns(status).is_some()
     }
 
-    fn short_wait_ns(&self, status: &Status) -> Option<i128> {
+    pub fn short_wait_ns(&self, status: &Status) -> Option<i128> {
         status
             .usage
             .deadlines
@@ -71,20 +65,16 @@ impl Assistance {
             Sleep::Certain if due_ns.is_none() || self.short_waits == SHORT_WAITS_MAX => {
                 *self = Assistance {
                     polling_ns: usage.deadlines.short_ns,
-                    spent_ns: usage.spent_ns,
                     ..Assistance::default()
                 };
                 clock.renew_budget(usage);
                 return Ok(true);
             }
             Sleep::Likely if !self.has_early_short_wait(status) => due_ns = None,
-            Sleep::Certain | Sleep::Likely => self.short_waits += 1,
-            Sleep::Unlikely => {
-                (self.busy_since, self.busy_intervals) = (None, self.busy_intervals + 1);
-                if self.busy_intervals > SPINNING_INTERVALS && usage.spent_ns != self.spent_ns {
-                    clock.advance(SPIN_NS);
-                }
+            Sleep::Certain | Sleep::Likely => {
+                (self.short_waits, self.busy_since) = (self.short_waits + 1, None)
             }
+            Sleep::Unlikely => self.busy_since = None,
         }
         if let Some(due_ns) = due_ns {
             clock.advance(due_ns - status.now_ns);

@@ -89,13 +89,14 @@ harness_clock_code:
 4:  ldr x5, [x3, 24]
     cmn x5, 1000
     b.ne 7f
-    // A virtual clock needs no true time. Each read takes 5 microseconds, or a nanosecond beyond the limit.
+    // A virtual clock needs no true time. Each read takes 5 microseconds, or 10 nanoseconds beyond the limit.
     add x9, x2, 528
     ldp x10, x11, [x9, 8]
     mov x12, 5000
+    mov x14, 10
 6:  ldaxr x6, [x9]
     cmp x6, x10
-    csinc x5, x12, xzr, lt
+    csel x5, x12, x14, lt
     add x5, x5, x6
     stlxr w13, x5, [x9]
     cbnz w13, 6b

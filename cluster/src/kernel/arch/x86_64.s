@@ -108,13 +108,13 @@ harness_clock_code:
     jmp 3b
 4:  cmp dword ptr [r12 + 24], -1000
     jne 7f
-    // A virtual clock needs no true time. Each read takes 5 microseconds, or a nanosecond beyond the limit.
+    // A virtual clock needs no true time. Each read takes 5 microseconds, or 10 nanoseconds beyond the limit.
     lea rcx, [rbx + 528]
     mov esi, 5000
     mov rax, [rcx]
     cmp rax, [rcx + 8]
     jl 6f
-    mov si, 1
+    mov si, 10
 6:  lock xadd [rcx], rsi
     add rsi, [rcx + 16]
     xor eax, eax

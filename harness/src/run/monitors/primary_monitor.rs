@@ -12,13 +12,12 @@ mod claims;
 pub use claims::Claims;
 
 use crate::recorder::Recorder;
-use cluster::{Cluster, LinePattern, LogMatch, NodeState};
+use cluster::{Cluster, LinePattern, LogLines, LogMatch, NodeState};
 use futures_util::future::join_all;
 use history::{Fault, Note};
 use nemesis::Journal;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -70,7 +69,7 @@ pub fn record_log_lines(
     })
 }
 
-async fn record_lines(recorder: Arc<Recorder>, node: String, mut lines: UnboundedReceiver<LogMatch>) {
+async fn record_lines(recorder: Arc<Recorder>, node: String, mut lines: LogLines) {
     for _ in 0..LOG_LINES_MAX {
         let Some(LogMatch { line, .. }) = lines.recv().await else {
             return;

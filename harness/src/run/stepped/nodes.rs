@@ -14,14 +14,13 @@ use backoff::Backoff;
 use bytecode::BytecodeWatch;
 use cluster::network::{HeldNetwork, HoldEvents, MessageId, SentMessage};
 use cluster::saves::SaveWatcher;
-use cluster::{Cluster, LinePattern, LogMatch, NodeBreakpoint, NodeState, StartError, VirtualClocks};
+use cluster::{Cluster, LinePattern, LogLines, NodeBreakpoint, NodeState, StartError, VirtualClocks};
 use disk::{Aim, LossPolicy};
 use history::exit::ExitRecord;
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
 use steps::{Conditions, Crash, Timing};
 use tokio::runtime::Handle;
-use tokio::sync::mpsc::UnboundedReceiver;
 
 /// A client that stays busy for this long is stuck, and so is a node that stays busy without using a processor.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
@@ -42,7 +41,7 @@ pub struct Nodes<'a> {
     clocks: VirtualClocks,
     /// The time that has passed on the nodes' clocks since the last [`Nodes::take_elapsed`].
     elapsed: Duration,
-    logs: Vec<UnboundedReceiver<LogMatch>>,
+    logs: Vec<LogLines>,
     /// The size of the output in this round.
     logged_bytes: usize,
     /// The Unix time at which the round began.
@@ -111,7 +110,8 @@ impl<'a> Nodes<'a> {
         self.logged_bytes = 0;
         self.wall_time_s = self.clocks.begin_round(seed, conditions.wall_time_s);
         self.clocks.use_one_processor(conditions.one_processor);
-        self.timing = conditions.timing.unwrap_or_default();
+        self.clocks.make_java_repeatable(conditions.repeatable_java);
+        self.timing = conditions.timing;
         self.cluster.skip_shims(conditions.skips_shims);
         Ok(())
     }
@@ -258,10 +258,13 @@ impl<'a> Nodes<'a> {
                 self.check_sources()?;
                 let mut names = self.cluster.nodes().iter().enumerate();
                 let busy = names.find(|(node, _)| !self.cluster.is_idle(*node));
-                let name = busy.map_or("a client or a node", |(_, name)| name);
+                let (name, state) = match self.logs.iter().position(LogLines::has_overflowed) {
+                    Some(node) => (self.cluster.nodes()[node].as_str(), "printing"),
+                    None => (busy.map_or("a client or a node", |(_, name)| name), "busy"),
+                };
                 let seconds = IDLE_TIMEOUT.as_secs();
                 return Err(Interruption::Stuck(format!(
-                    "{name} was still busy after {seconds} s without input"
+                    "{name} was still {state} after {seconds} s without input"
                 )));
             }
         }

@@ -13,7 +13,7 @@ use nemesis::Journal;
 use results::text::counted;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
-use steps::{Conditions, Finding, Reliability, Replayed, StepFile, Stepper, Timing, Trace, conclude};
+use steps::{Conditions, Finding, Reliability, Replayed, StepFile, Stepper, Trace, conclude};
 
 /// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
 const USUAL_TRIES: usize = 10;
@@ -32,6 +32,15 @@ struct Execution {
 struct Way {
     conditions: Conditions,
     extends_waits: bool,
+}
+
+impl Way {
+    fn new(conditions: Conditions) -> Way {
+        Way {
+            conditions,
+            extends_waits: false,
+        }
+    }
 }
 
 /// The result of all executions in one way.
@@ -59,7 +68,7 @@ impl SteppedRounds<'_> {
         {
             decrees.skip_first_rounds();
         }
-        let mut ways = self.ways(step_file);
+        let mut ways = VecDeque::from([Way::new(step_file.conditions)]);
         let mut rounds = 0;
         let mut play = |ways: &mut VecDeque<Way>| {
             let way = ways.pop_front().expect("a way is left");
@@ -75,12 +84,8 @@ impl SteppedRounds<'_> {
             Stepped::Ok(tried)
         };
         let mut outcome = play(&mut ways)?;
-        if let Tried::Passed(passes) = &outcome
-            && passes.iter().any(|it| it.replayed.is_exact())
-        {
-            // The present timing has given the recorded messages.
-            let timing = passes[0].trace.conditions.timing;
-            ways.retain(|way| way.conditions.timing == timing);
+        if let Tried::Passed(passes) = &outcome {
+            ways.extend(self.other_ways(step_file, passes.iter().any(|it| it.replayed.is_exact())));
         }
         while !ways.is_empty() && matches!(outcome, Tried::Passed(_)) {
             match play(&mut ways) {
@@ -96,31 +101,35 @@ impl SteppedRounds<'_> {
         }
     }
 
-    /// The present way first, and then the ways in which a file that lacks a condition may have been recorded.
-    fn ways(&self, step_file: &StepFile) -> VecDeque<Way> {
-        let recorded = step_file.conditions;
-        let is_recorded = step_file.seed().is_some();
-        let mut timings = vec![recorded.timing.unwrap_or_default()];
-        // Every version that writes `timers_first` has the slack.
-        if is_recorded && recorded.timing.is_none() && !recorded.timers_first {
-            timings.push(Timing::Punctual);
-        }
+    /// The ways that differ from the file's `conditions` in unknown conditions which can matter. Call this after the first replay.
+    fn other_ways(&self, step_file: &StepFile, is_exact: bool) -> Vec<Way> {
+        let (first, other) = (step_file.conditions, step_file.alternatives);
+        let mut all = vec![first];
+        let mut vary = |change: &dyn Fn(Conditions) -> Conditions| {
+            let variants = Vec::from_iter(all.iter().copied().map(change).filter(|it| !all.contains(it)));
+            all.extend(variants);
+        };
         // A shim draws from the random bytes of its node.
-        let may_need_shims = is_recorded && !recorded.skips_shims && self.cluster.has_shims();
-        let mut ways = VecDeque::new();
-        for timing in timings {
-            for skips_shims in [true].into_iter().chain(may_need_shims.then_some(false)) {
-                ways.push_back(Way {
-                    conditions: Conditions {
-                        skips_shims,
-                        timing: Some(timing),
-                        ..recorded
-                    },
-                    extends_waits: false,
-                });
-            }
+        if self.cluster.has_shims() {
+            vary(&|it| Conditions {
+                skips_shims: other.skips_shims,
+                ..it
+            });
         }
-        ways
+        // The other two conditions decide which messages are sent when, and an exact replay has had the recorded messages.
+        if !is_exact {
+            vary(&|it| Conditions {
+                timing: other.timing,
+                ..it
+            });
+        }
+        if !is_exact && self.cluster.has_started_java() {
+            vary(&|it| Conditions {
+                repeatable_java: other.repeatable_java,
+                ..it
+            });
+        }
+        all.into_iter().skip(1).map(Way::new).collect()
     }
 
     /// `rounds` counts the rounds in the history, of which each needs its own keys.
@@ -137,7 +146,8 @@ impl SteppedRounds<'_> {
             ..Rules::default()
         };
         let mut setbacks = Setbacks::new(rules, false);
-        let (start, mut passes, mut may_need_race) = (Instant::now(), Vec::new(), false);
+        let (start, mut passes) = (Instant::now(), Vec::new());
+        let mut may_need_race = !way.conditions.timers_first;
         while self.needs_try(step_file, &passes, may_need_race, start.elapsed()) && !stepper.is_stopped() {
             // A file from a round in which timers raced with input may need the input to win.
             rules.conditions.timers_first = !may_need_race;
@@ -175,7 +185,7 @@ impl SteppedRounds<'_> {
             let next = setbacks.after(&round);
             *rounds += u64::from(!round.lines.is_empty());
             may_need_race |=
-                execution.is_some() && round.has_fired_timers_first && !step_file.conditions.timers_first;
+                execution.is_some() && round.has_fired_timers_first && !step_file.alternatives.timers_first;
             self.spec.recorder.append(round.lines);
             match (execution, round.found, next) {
                 (Some(execution), Some(found), _) => {

@@ -21,9 +21,7 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use results::RunDir;
 use std::time::Duration;
-use steps::{
-    Conditions, Coverage, Finding, Fork, Search, SearchReport, StepFile, Stepper, Sufficiency, Timing, Trace,
-};
+use steps::{Coverage, Finding, Fork, Search, SearchReport, StepFile, Stepper, Sufficiency, Trace};
 
 /// The first cluster plays these rounds alone. They show how the nodes start, how much memory they need,
 /// and whether they remember an earlier round.
@@ -80,12 +78,6 @@ impl<'a, 'b> Hunt<'a, 'b> {
             stepper.stepping.has_keys && !has_start_order || stepper.options().nodes_propose_unasked;
         let rules = Rules {
             starts_cold,
-            conditions: Conditions {
-                timers_first: true,
-                skips_shims: true,
-                timing: Some(Timing::default()),
-                ..Conditions::default()
-            },
             excuses_early_exits: starts_cold,
             excuses_resets: !stepping::breaks_connections(&stepper.plan.config),
             ..Rules::default()

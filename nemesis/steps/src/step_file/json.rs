@@ -1,7 +1,7 @@
 //! The format of `steps.json`: a version, and one step on each line.
 //!
 //! ```json
-//! {"version": 1, "steps": [
+//! {"version": 2, "steps": [
 //!   {"do": "propose", "node": "n1", "value": 17},
 //!   {"do": "deliver", "from": "n1", "to": "n2", "text": "PREPARE"}
 //! ]}
@@ -14,10 +14,11 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::migration::{self, VERSION_1};
 use super::{FileStep, StepFile, StepFileError, line};
-use crate::trace::{Action, Conditions, Reliability};
+use crate::trace::{Action, Conditions, Reliability, Timing};
 
-const VERSION: u64 = 1;
+const VERSION: u64 = 2;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -28,8 +29,9 @@ struct File {
     #[serde(default)]
     nodes: Vec<String>,
     workload: Option<String>,
-    #[serde(default)]
-    conditions: Conditions,
+    /// Only checks the field, so that an error has its position.
+    #[serde(default, rename = "conditions")]
+    _conditions: Conditions,
     reliability: Option<Reliability>,
     #[serde(default)]
     key: u64,
@@ -51,10 +53,7 @@ impl StepFile {
             ("key", json!(self.key)),
             ("seed", json!(self.seed)),
             ("starts_cold", json!(self.starts_cold.then_some(true))),
-            (
-                "conditions",
-                json!((!self.conditions.are_default()).then_some(self.conditions)),
-            ),
+            ("conditions", json!(self.conditions)),
             ("reliability", json!(self.reliability)),
         ];
         let fields = fields.iter().filter(|(_, value)| !value.is_null());
@@ -85,10 +84,11 @@ impl StepFile {
         if let Some(mistake) = mistake {
             return Err(invalid(serde::de::Error::custom(mistake)));
         }
-        if let Some(version) = version.filter(|version| **version != VERSION) {
+        let version = version.and_then(Value::as_u64).unwrap_or(VERSION_1);
+        if !(VERSION_1..=VERSION).contains(&version) {
             return Err(StepFileError(format!(
-                "the steps have format version {version}, but this program reads version {VERSION}; use the \
-                 version of the program that wrote them"
+                "the steps have format version {version}, but this program reads versions up to {VERSION}; \
+                 upgrade harness to the version that wrote them"
             )));
         }
         let mut file: File = serde_json::from_str(json).map_err(invalid)?;
@@ -114,11 +114,18 @@ impl StepFile {
                 line::read(line, number).and_then(|step| check_references(&step, &steps).map(|()| step));
             steps.push(step.map_err(|problem| StepFileError(format!("step {number}: {problem}")))?);
         }
+        let mut known = document.get("conditions").cloned().unwrap_or(json!({}));
+        if version == VERSION_1 {
+            migration::conditions(&mut known);
+            steps.iter_mut().for_each(migration::step);
+        }
+        let conditions = Conditions::deserialize(&known).map_err(invalid)?;
         Ok(StepFile {
             about: file.about,
             nodes: file.nodes,
             workload: file.workload,
-            conditions: file.conditions,
+            conditions,
+            alternatives: alternatives(conditions, &known, file.seed.is_some()),
             reliability: file.reliability,
             key: file.key,
             seed: file.seed,
@@ -126,6 +133,21 @@ impl StepFile {
             steps,
         })
     }
+}
+
+/// Gives the conditions that are not `known` their other value. Steps without a seed were written by hand, so they can depend
+/// on a race, but not on the exact times and random bytes of a round.
+fn alternatives(mut conditions: Conditions, known: &Value, has_seed: bool) -> Conditions {
+    let is_known = |name: &str| known.get(name).is_some();
+    conditions.timers_first &= is_known("timers_first");
+    if has_seed {
+        conditions.skips_shims &= is_known("skips_shims");
+        conditions.repeatable_java &= is_known("repeatable_java");
+        if !is_known("timing") {
+            conditions.timing = Timing::Punctual;
+        }
+    }
+    conditions
 }
 
 /// Numbers the steps by their position, if a step was inserted or moved and the numbers no longer rise. `sent_in` and

@@ -258,6 +258,7 @@ impl Line {
             from: self.node("from")?,
             to: self.node("to")?,
             text: self.take("text")?,
+            compared_bytes: None,
             hex,
             bytes: self.take("bytes")?,
             sent_in: self.take("sent_in")?,

@@ -12,8 +12,8 @@ const REPLAYS_MAX: u32 = 200;
 /// Reads of the clocks can make a step longer by this much.
 pub(crate) const JITTER_MS: u64 = 3;
 
-/// How the nodes of a round run. The default is for a step file that names no conditions.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// How the nodes of a round run. The default is how a search runs them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 #[schemars(rename = "StepConditions")]
 pub struct Conditions {
@@ -25,11 +25,24 @@ pub struct Conditions {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wall_time_s: Option<u32>,
     /// Whether the nodes start without the shims of version managers, which would draw from their random bytes.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skips_shims: bool,
-    /// How timers fire within a wait. `None` if that is unknown; a replay then tries each timing.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub timing: Option<Timing>,
+    /// How timers fire within a wait.
+    pub timing: Timing,
+    /// Whether a JVM only interprets, and seeds its generators from the seed of the round.
+    pub repeatable_java: bool,
+}
+
+impl Default for Conditions {
+    fn default() -> Conditions {
+        Conditions {
+            timers_first: true,
+            one_processor: false,
+            wall_time_s: None,
+            skips_shims: true,
+            timing: Timing::Slack,
+            repeatable_java: true,
+        }
+    }
 }
 
 impl Conditions {

@@ -1,11 +1,10 @@
 //! The decisions that the nodes have printed in the current round, for a `read` with `log`.
 
 use super::terminal::follow;
-use cluster::{Cluster, LogMatch};
+use cluster::{Cluster, LogLines};
 use descriptor::{TextOperation, TextResponse};
 use serde_json::Value;
 use std::collections::{BTreeSet, HashMap, VecDeque};
-use tokio::sync::mpsc::UnboundedReceiver;
 
 /// The most decisions that a node keeps for later reads. Two different decisions are already a violation.
 const DECISIONS_MAX: usize = 16;
@@ -22,7 +21,7 @@ pub struct PrintedDecisions {
 }
 
 struct Output {
-    lines: UnboundedReceiver<LogMatch>,
+    lines: LogLines,
     /// The lines with a decision, each with its value. Neighbours have different values.
     decisions: VecDeque<(TextResponse, String)>,
     /// Whether a read has returned the first decision.
@@ -69,7 +68,11 @@ impl PrintedDecisions {
             output.decisions.clear();
             (output.is_first_read, output.reset_ns) = (false, reset_ns);
         }
-        while let Ok(printed) = output.lines.try_recv() {
+        let (lines, dropped) = output.lines.take();
+        if dropped > 0 {
+            tracing::warn!("{node} prints so much that {dropped} lines were not searched for a decision");
+        }
+        for printed in lines {
             // A node that proposes by itself may have decided in a life that no client saw.
             if printed.at_ns >= reset_ns {
                 output.add(&printed.line, read);

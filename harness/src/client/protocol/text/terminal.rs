@@ -10,7 +10,7 @@ use crate::client::protocol::deadline::response_by;
 use crate::client::{Failure, Outcome};
 use crate::process::mutex::lock;
 use crate::recorder::Recorder;
-use cluster::{Cluster, LinePattern, LogMatch, NodeState};
+use cluster::{Cluster, LinePattern, LogLines, LogMatch, NodeState};
 use descriptor::{Operations, TextOperation, TextResponse};
 use history::Note;
 use history::note::ConsoleNote;
@@ -19,7 +19,6 @@ use serde_json::Value;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// How often a client that waits for a line checks whether the node has stopped.
@@ -94,14 +93,14 @@ fn note(recorder: &Recorder, node: &str, line: Option<String>, is_answered: bool
 /// The terminal of one process of a node.
 struct Terminal {
     life: Option<u64>,
-    lines: UnboundedReceiver<LogMatch>,
+    lines: LogLines,
     /// The last request, with the placeholders of its rules replaced.
     last: Option<TextOperation>,
     is_answered: bool,
 }
 
 /// Reports each further line of a node's output.
-pub(super) fn follow(cluster: &Cluster, node: &str) -> UnboundedReceiver<LogMatch> {
+pub(super) fn follow(cluster: &Cluster, node: &str) -> LogLines {
     cluster.follow_log(node, LinePattern::new("").expect("it matches every line"))
 }
 
@@ -265,8 +264,12 @@ impl TextCall<'_> {
             .values()
             .filter(|operation| operation.uses_node_stdin());
         let operations: Vec<_> = operations.chain(&terminal.last).collect();
-        let mut lines = std::iter::from_fn(|| terminal.lines.try_recv().ok()).map(response_of);
-        lines.any(|line| operations.iter().any(|operation| is_response(operation, &line)))
+        let (lines, dropped) = terminal.lines.take();
+        dropped > 0
+            || lines
+                .into_iter()
+                .map(response_of)
+                .any(|line| operations.iter().any(|operation| is_response(operation, &line)))
     }
 }
 

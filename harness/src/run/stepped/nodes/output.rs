@@ -1,7 +1,7 @@
 //! What the nodes print during a step.
 
 use super::Nodes;
-use cluster::{Backend, LogMatch, LogStream};
+use cluster::{Backend, LogStream};
 use history::text::without_terminal_codes;
 use steps::LogLine;
 
@@ -20,7 +20,7 @@ impl Nodes<'_> {
         let is_maelstrom = self.cluster.network().backend() == Backend::Messages;
         let patterns = &self.cluster.system().node.agreement;
         for (node, log) in self.logs.iter_mut().enumerate() {
-            let mut new: Vec<LogMatch> = std::iter::from_fn(|| log.try_recv().ok()).collect();
+            let (mut new, dropped) = log.take();
             // The stdout of a Maelstrom node has its messages.
             new.retain(|line| !is_maelstrom || line.stream != LogStream::Stdout);
             let errors = new.iter().filter(|line| line.stream != LogStream::Stdout);
@@ -29,7 +29,7 @@ impl Nodes<'_> {
                 .iter()
                 .map(|it| LINE_BYTES + it.long_line.as_ref().unwrap_or(&it.line).len());
             self.logged_bytes += sizes.sum::<usize>();
-            let has_room = self.logged_bytes <= ROUND_BYTES_MAX;
+            let has_room = self.logged_bytes <= ROUND_BYTES_MAX && dropped == 0;
             let mut kept = Vec::from_iter(new.into_iter().map(|it| {
                 let text = if has_room {
                     it.long_line.unwrap_or(it.line)
@@ -47,7 +47,11 @@ impl Nodes<'_> {
                 }
             }));
             if !has_room {
+                let omitted = (kept.len() + dropped).saturating_sub(FIRST_LINES + LAST_LINES);
                 LogLine::omit_middle(&mut kept, FIRST_LINES, LAST_LINES);
+                if let Some(note) = kept.get_mut(FIRST_LINES).filter(|_| dropped > 0) {
+                    note.text = format!("({omitted} lines are only in the log files)");
+                }
             }
             lines.extend(kept);
         }
