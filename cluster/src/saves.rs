@@ -12,15 +12,18 @@ use crate::threads::lock;
 use crate::tracer::caller::{Caller, is_virtual};
 use crate::tracer::file_calls::{Effect, Name, Report, Request};
 use crate::tracer::saves::{self, Ruling, Use};
+use nix::fcntl::OFlag;
 use nix::libc;
 use std::collections::{HashMap, HashSet};
-use std::io;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 /// The most calls that are noted in one step, and the most paths in one set.
 const CALLS_MAX: usize = 2000;
 const PATHS_MAX: usize = 100_000;
+/// A larger write or file counts as new content.
+const COMPARED_BYTES_MAX: u64 = 1 << 20;
 
 /// The effect of a [`FileCall`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,6 +59,8 @@ pub struct FileCall {
     pub is_on_main_thread: bool,
     /// Whether the call syncs what another thread has written.
     pub is_deferred_sync: bool,
+    /// Whether a write or a rename is known to store the bytes that the file already has.
+    pub keeps_content: bool,
 }
 
 /// What a node has done to files in one step.
@@ -223,6 +228,7 @@ impl State {
             is_new: change == Change::Create || self.created.contains(&path),
             is_on_main_thread: self.main_threads.contains(&thread),
             is_deferred_sync: is_sync && self.writers.get(&path).is_some_and(|writer| *writer != thread),
+            keeps_content: keeps_content(caller, report, &change, &path) == Some(true),
             change,
             path,
             thread,
@@ -338,6 +344,39 @@ impl State {
             _ => return None,
         };
         Some((change, path))
+    }
+}
+
+/// `None` if the old and the new bytes cannot be compared.
+fn keeps_content(caller: &Caller, report: &Report, change: &Change, path: &Path) -> Option<bool> {
+    let [descriptor, address, length, offset, ..] = report.arguments;
+    match change {
+        Change::Write
+            if matches!(report.number, sys::write | sys::pwrite64) && length <= COMPARED_BYTES_MAX =>
+        {
+            let offset = (report.number == sys::pwrite64).then_some(offset);
+            let old = caller.overwritten(descriptor as i32, offset, length as usize)?;
+            let mut new = vec![0; old.len()];
+            report.thread.read_into(address, &mut new).ok()?;
+            Some(new == old)
+        }
+        Change::Rename(target) => {
+            let root = caller.root().ok()?;
+            let size = |path: &Path| {
+                let file = root.metadata(path).filter(std::fs::Metadata::is_file)?;
+                Some(file.len()).filter(|&size| size <= COMPARED_BYTES_MAX)
+            };
+            let content = |path: &Path| {
+                let mut bytes = Vec::new();
+                root.open(path, OFlag::O_RDONLY)
+                    .ok()?
+                    .read_to_end(&mut bytes)
+                    .ok()?;
+                Some(bytes)
+            };
+            Some(size(path)? == size(target)? && content(path)? == content(target)?)
+        }
+        _ => None,
     }
 }
 

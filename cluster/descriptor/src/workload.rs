@@ -76,7 +76,7 @@ pub struct WorkloadRecipe {
     pub consistency: Option<String>,
     /// For decrees: the values that clients propose.
     pub values: Values,
-    /// For decrees and registers: whether a read returns a node's own view, which may lag behind.
+    /// For decrees, registers and lists: whether a read returns a node's own view, which may lag behind.
     pub reads_may_lag: bool,
     /// Whether the system recognises a repeated update by its `{request}`, so that clients may retry.
     pub retries: bool,
@@ -216,7 +216,7 @@ impl JsonSchema for WorkloadRecipe {
                 "values": generator.subschema_for::<Values>(),
                 "peers": generator.subschema_for::<PeerList>(),
                 "reads_may_lag": {
-                    "description": "For decrees and registers: whether a read returns a node's own view, which may lag behind.",
+                    "description": "For decrees, registers and lists: whether a read returns a node's own view, which may lag behind.",
                     "type": "boolean",
                 },
                 "retries": {

@@ -17,6 +17,7 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind};
 use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 /// A thread, by its directory in `/proc`.
@@ -157,9 +158,30 @@ impl Caller {
 
     /// The offset of a descriptor in its file, in bytes.
     pub fn position(&self, descriptor: i32) -> Option<u64> {
+        self.descriptor_info(descriptor, "pos:")?.parse().ok()
+    }
+
+    fn descriptor_info(&self, descriptor: i32, label: &str) -> Option<String> {
         let info = fs::read_to_string(self.0.join(format!("fdinfo/{descriptor}"))).ok()?;
-        let position = info.lines().find_map(|line| line.strip_prefix("pos:"))?;
-        position.trim().parse().ok()
+        let value = info.lines().find_map(|line| line.strip_prefix(label))?;
+        Some(value.trim().to_owned())
+    }
+
+    /// The bytes that a write through a descriptor would replace, at `offset` or else at the descriptor's position. `None`
+    /// unless a regular file has all of them.
+    pub fn overwritten(&self, descriptor: i32, offset: Option<u64>, length: usize) -> Option<Vec<u8>> {
+        let offset = offset.or_else(|| self.position(descriptor))?;
+        let file = self.open_file(descriptor).ok()?;
+        if !file.is_file() || file.len().saturating_sub(offset) < length as u64 {
+            return None;
+        }
+        let flags = i32::from_str_radix(&self.descriptor_info(descriptor, "flags:")?, 8).ok()?;
+        if flags & libc::O_APPEND != 0 {
+            return None;
+        }
+        let mut bytes = vec![0; length];
+        let file = File::open(self.0.join(format!("fd/{descriptor}"))).ok()?;
+        file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
     }
 
     /// The executable of the process.

@@ -84,9 +84,10 @@ pub struct Session {
 }
 
 impl Workload {
-    /// Whether `reads_may_lag` can allow stale reads of these registers.
+    /// Whether `reads_may_lag` can allow stale reads of these registers or lists.
     pub fn allows_reads_may_lag(&self) -> bool {
         ["register", "cas-register"].contains(&self.kind.name) && !self.is_keyless
+            || self.kind.name == "append"
     }
 
     pub fn is_single_decree(&self) -> bool {

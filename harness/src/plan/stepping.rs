@@ -38,9 +38,9 @@ pub struct Stepping {
     pub task: Task,
     /// Whether the run has nothing but stepped rounds.
     pub is_whole_run: bool,
-    /// The function that proposes or writes a value.
+    /// The function that proposes, writes or appends a value.
     pub update: &'static str,
-    /// Whether the system is a store with many keys, and not a decree.
+    /// Whether the system is a store or a log, and not a decree.
     pub has_keys: bool,
     /// The key of the first round. The main phase uses smaller keys.
     first_key: u64,
@@ -258,6 +258,7 @@ fn may_cut_power(config: &RunConfig) -> bool {
 fn update_function(chosen: &Chosen) -> &'static str {
     match chosen.kind.model {
         Model::Decree => "propose",
+        Model::Append => "append",
         _ => "write",
     }
 }
@@ -267,14 +268,16 @@ fn obstacle(inputs: &Inputs<'_>) -> Option<&'static str> {
     let chosen = inputs.chosen;
     // The writes of `guarded` depend on its setup, which a new round would lose.
     let is_register = chosen.kind.model == Model::CasRegister && chosen.kind.name != "guarded";
-    let is_built_in =
-        (is_register || chosen.kind.model == Model::Decree) && chosen.operations.has(update_function(chosen));
+    let is_list = chosen.kind.model == Model::Append;
+    let is_built_in = (is_register || is_list || chosen.kind.model == Model::Decree)
+        && chosen.operations.has(update_function(chosen));
     if !is_built_in && !model_program::is_custom(chosen.kind.model) {
-        Some("--workload decree, a register with `write`, or a workload with a model program")
+        Some("--workload decree or append, a register with `write`, or a workload with a model program")
     } else if inputs.consistency != Consistency::Linearizable {
         Some("--consistency linearizable")
-    } else if inputs.mode == Mode::SingleObject {
-        Some("a new object in each round: {key} in the requests, or a decree without --no-rounds")
+    } else if inputs.mode == Mode::SingleObject && !is_list {
+        // A later write would hide a lost write.
+        Some("{key} in the requests, or --workload append, or a decree without --no-rounds")
     } else {
         (inputs.nodes.len() < 2).then_some("at least two nodes")
     }

@@ -12,6 +12,7 @@ mod finished_nodes;
 mod habits;
 mod launchers;
 mod libraries;
+mod lists;
 pub mod logs;
 mod node_state;
 mod operators;

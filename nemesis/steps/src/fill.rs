@@ -32,7 +32,7 @@ pub fn fill(
     let first_step = stepper.trace().steps.len();
     let (mut end, mut written) = (first_step, 0);
     while written < count {
-        let (node, operation) = (nodes[0], store.filler(written, key + (written / per_key) as u64));
+        let (node, operation) = (nodes[0], store.filler(stepper.trace(), written, key, per_key));
         stepper.perform(Action::Call { node, operation })?;
         if !complete_write(stepper, nodes, first_step)? {
             break;

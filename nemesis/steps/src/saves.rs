@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::trace::FileCall;
+use crate::file_names::pattern;
+use crate::trace::{FileAction, FileCall, SavePlace};
 
 /// How the nodes have used files in a round. The names have no directory.
 #[derive(Debug, Default)]
@@ -33,12 +34,14 @@ pub struct Save {
 }
 
 /// A call, and its circumstances.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct SeenCall {
     /// The call.
     pub call: FileCall,
     /// Whether the node has created the file since its start.
     pub is_new: bool,
+    /// Whether the call stores the bytes that the file already has.
+    pub keeps_content: bool,
     /// The calling thread.
     pub saver: Saver,
 }
@@ -53,6 +56,27 @@ pub enum Saver {
     SideThread,
     /// Such a thread, which syncs what another thread has written.
     SyncThread,
+}
+
+impl SeenCall {
+    /// The patterns of the files that get another content.
+    pub(crate) fn changed_files(&self) -> impl Iterator<Item = String> {
+        let is_change =
+            !self.keeps_content && !self.call.call.is_sync() && self.call.call != FileAction::Create;
+        let names = [&self.call.file].into_iter().chain(&self.call.to);
+        names.filter(move |_| is_change).map(|name| pattern(name))
+    }
+
+    /// Whether the call is at a place, given the earlier calls of its step.
+    pub fn is_at(&self, place: &SavePlace, mut earlier: impl Iterator<Item = SeenCall>) -> bool {
+        let counts = |it: &SeenCall| {
+            place.matches(&it.call, it.is_new) && !(place.after.is_some() && it.keeps_content)
+        };
+        let mut follows = |after: &String| earlier.any(|it| it.changed_files().any(|file| file == *after));
+        counts(self)
+            && place.after.as_ref().is_none_or(&mut follows)
+            && earlier.filter(counts).count() + 1 == place.nth
+    }
 }
 
 impl Saves {

@@ -1,5 +1,7 @@
 //! The interface between the code that chooses steps and the nodes that perform them.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use serde::{Deserialize, Serialize};
@@ -171,6 +173,8 @@ pub enum Store {
         /// Whether the registers also have `cas`.
         has_cas: bool,
     },
+    /// Lists with `read` and `append`. No element is appended twice.
+    Lists,
     /// Objects of a model that the search does not know. Each operation is a function and its argument.
     Objects {
         /// The operation that shows the state of an object.
@@ -183,7 +187,7 @@ pub enum Store {
 impl Store {
     pub(crate) fn read(&self, key: u64) -> Operation {
         let (function, argument) = match self {
-            Store::Registers { .. } => ("read".to_owned(), Value::Null),
+            Store::Registers { .. } | Store::Lists => ("read".to_owned(), Value::Null),
             Store::Objects { read, .. } => read.clone(),
         };
         Operation {
@@ -196,8 +200,17 @@ impl Store {
 
     pub(crate) fn is_read(&self, call: &Call) -> bool {
         match self {
-            Store::Registers { .. } => call.function == "read",
+            Store::Registers { .. } | Store::Lists => call.function == "read",
             Store::Objects { read, .. } => call.function == read.0,
+        }
+    }
+
+    /// The key for an update that hides no earlier update. A list hides nothing, and only the elements of one list have an
+    /// order, so a round uses a single list.
+    pub(crate) fn new_key(&self, trace: &Trace) -> u64 {
+        match self {
+            Store::Lists => 0,
+            Store::Registers { .. } | Store::Objects { .. } => trace.unused_key(),
         }
     }
 
@@ -205,17 +218,40 @@ impl Store {
     pub(crate) fn write(&self, trace: &Trace, key: u64) -> Operation {
         let number = trace.calls.iter().filter(|call| !self.is_read(call)).count();
         // With these last digits, a reader does not mistake a value for a ballot such as 201.
-        self.update(number, 106 + number / 4 * 10 + number % 4, key)
+        self.update(trace, number, 106 + number / 4 * 10 + number % 4, key)
     }
 
-    /// The update with this number in a fill. It does not depend on the earlier steps, which shrinking may remove.
-    pub(crate) fn filler(&self, number: usize, key: u64) -> Operation {
-        self.update(number, 2001 + number, key.min(KEYS_PER_ROUND - 1))
+    /// The update with this number in a fill that begins at `key`. Only the element of a list depends on the earlier steps,
+    /// which shrinking may remove.
+    pub(crate) fn filler(&self, trace: &Trace, number: usize, key: u64, per_key: usize) -> Operation {
+        let offset = if *self == Store::Lists {
+            0
+        } else {
+            number / per_key
+        };
+        self.update(
+            trace,
+            number,
+            2001 + number,
+            (key + offset as u64).min(KEYS_PER_ROUND - 1),
+        )
     }
 
-    fn update(&self, number: usize, value: usize, key: u64) -> Operation {
+    /// The operation for a further call with the same purpose. Only a retry repeats an element.
+    pub(crate) fn renewed(&self, trace: &Trace, operation: &Operation) -> Operation {
+        let mut renewed = operation.clone();
+        if let (Store::Lists, Some(element)) = (self, operation.argument.as_i64())
+            && operation.attempt != Attempt::Retry
+        {
+            renewed.argument = unused_element(trace, element);
+        }
+        renewed
+    }
+
+    fn update(&self, trace: &Trace, number: usize, value: usize, key: u64) -> Operation {
         let (function, argument) = match self {
             Store::Registers { .. } => ("write".to_owned(), json!(value)),
+            Store::Lists => ("append".to_owned(), unused_element(trace, value as i64)),
             Store::Objects { updates, .. } => updates[number % updates.len()].clone(),
         };
         Operation {
@@ -225,6 +261,15 @@ impl Store {
             attempt: Attempt::First,
         }
     }
+}
+
+/// The first number from `element` on that no call has had. A program may ignore an element that it already has.
+fn unused_element(trace: &Trace, mut element: i64) -> Value {
+    let used = BTreeSet::from_iter(trace.calls.iter().filter_map(Call::value));
+    while used.contains(&element) {
+        element += 1;
+    }
+    element.into()
 }
 
 impl Options {
@@ -254,5 +299,25 @@ impl Options {
     pub(crate) fn learner_of(&self, proposer: usize) -> Option<usize> {
         let position = self.proposers.iter().position(|&node| node == proposer)?;
         Some(self.learners[position.checked_rem(self.learners.len())?])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_retry_repeats_an_element_of_a_list() {
+        let call = |element| json!({"node": 0, "function": "append", "argument": element, "started": 0, "outcome": "info"});
+        let trace = &Trace {
+            calls: serde_json::from_value(json!([call(108), call(2001)])).unwrap(),
+            ..Trace::default()
+        };
+        let mut first = trace.calls[0].operation();
+        assert_eq!(Store::Lists.write(trace, 0).argument, 109);
+        assert_eq!(Store::Lists.filler(trace, 0, 0, 4).argument, 2002);
+        assert_eq!(Store::Lists.renewed(trace, &first).argument, 109);
+        first.attempt = Attempt::Retry;
+        assert_eq!(Store::Lists.renewed(trace, &first), first);
     }
 }

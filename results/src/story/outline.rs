@@ -205,10 +205,10 @@ impl Story<'_> {
             .filter(|it| !is_of_calls || it.key == trace.violated_key);
         // A write that was refused at once says nothing, unless it has an effect after all.
         let is_seen = |call: &Call| {
-            trace
-                .calls
-                .iter()
-                .any(|read| result(read).is_some() && result(read) == call.argument.as_ref())
+            trace.calls.iter().any(|read| {
+                result(read).is_some() && result(read) == call.argument.as_ref()
+                    || read.copies_of(call) > Some(0)
+            })
         };
         let calls =
             Vec::from_iter(calls.filter(|it| !trace.is_fill(it.started) && (it.is_ok() || is_seen(it))));
@@ -219,7 +219,12 @@ impl Story<'_> {
         let before = || ended.iter().copied().rev();
         let other_result = before()
             .find(|it| result(it) != last.and_then(result) && result(it).is_some_and(|it| !it.is_null()));
-        let own = [last, other_result, before().find(|it| it.argument.is_some())];
+        let contradicted = calls
+            .iter()
+            .copied()
+            .find(|it| last.is_some_and(|last| last.contradicts(it)));
+        let update = contradicted.or_else(|| before().find(|it| it.argument.is_some()));
+        let own = [last, other_result, update];
         let is_printed = |value: &Value| {
             let lines = trace.disagreement.iter().flat_map(|it| &it.lines);
             let text = self.values.span(value).text;
@@ -272,10 +277,19 @@ impl Story<'_> {
             self.node(node),
             counted(count, "write")
         ))];
+        // Of a list, only the wrong entries matter.
+        let is_right = |call: &Call| {
+            let last = trace
+                .calls
+                .iter()
+                .filter(|it| it.is_ok())
+                .max_by_key(|it| it.ended);
+            last.is_some_and(|last| last.copies_of(call).is_some() && !last.contradicts(call))
+        };
         let mut own = trace
             .calls
             .iter()
-            .filter(|call| call.started == step && call.key == trace.violated_key);
+            .filter(|call| call.started == step && call.key == trace.violated_key && !is_right(call));
         Some(
             match own.rfind(|_| trace.is_violation && trace.disagreement.is_none()) {
                 Some(call) => (

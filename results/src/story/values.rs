@@ -143,6 +143,17 @@ impl Values {
 }
 
 fn text_of(value: &Value, substitutes: &BTreeMap<i64, String>) -> String {
+    // The lists of a log differ at their ends.
+    if let Some([earlier @ .., before_last, last]) = value.as_array().map(Vec::as_slice)
+        && value.to_string().len() > VALUE_CHARS_MAX
+        && !earlier.is_empty()
+        && last.is_number()
+    {
+        return visible(
+            &format!("[{} more,{before_last},{last}]", earlier.len()),
+            VALUE_CHARS_MAX,
+        );
+    }
     let substitute = value.as_i64().and_then(|number| substitutes.get(&number));
     let text = substitute
         .map(String::as_str)

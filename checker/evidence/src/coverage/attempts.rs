@@ -95,8 +95,12 @@ pub fn is_refusal(cause: Option<Cause>) -> bool {
 
 /// For each function, whether a failure counts as a valid response.
 pub fn are_conditional(history: &History) -> Vec<bool> {
-    // A learner without a value fails its reads. A register has no such failure.
-    let may_lag = history.setup.reads_may_lag && !history.functions.iter().any(|name| name == "write");
+    // A learner without a value fails its reads. A register or a list has no such failure.
+    let is_store = history
+        .functions
+        .iter()
+        .any(|name| name == "write" || name == "append");
+    let may_lag = history.setup.reads_may_lag && !is_store;
     let functions = history.functions.iter();
     functions
         .map(|name| CONDITIONAL.contains(&name.as_str()) || may_lag && name == "read")

@@ -41,6 +41,8 @@ pub struct MatchedRule {
     pub description: String,
     /// The outcome that the rule gives.
     pub outcome: CompletionKind,
+    /// Whether the rule has `each`. Any further line of the response may then have an element, and an empty response counts.
+    pub is_list: bool,
 }
 
 /// The rules of one operation, in order.
@@ -79,6 +81,8 @@ struct AnswerRule {
     conditions: Conditions,
     outcome: CompletionKind,
     value: Option<ResultLocation>,
+    /// Matches each element of the result.
+    each: Option<Pattern>,
     /// Whether a matching response means "no value". The result is then null.
     empty: bool,
     /// Whether the result is the proposed value.
@@ -199,6 +203,9 @@ struct RawRule {
     outcome: CompletionKind,
     /// Location of the result: a JSON pointer, or a table.
     value: Option<ResultLocation>,
+    /// HTTP, raw text and commands: a regular expression for one element of a list. The result has an element for each
+    /// match in each line.
+    each: Option<String>,
     /// Whether a matching response means "no value". The result is then null.
     #[serde(default)]
     empty: bool,
@@ -248,9 +255,15 @@ impl TryFrom<RawRule> for AnswerRule {
                 ));
             }
         };
-        if raw.pattern.is_some() && matches!(matches.protocol(), Protocol::Resp | Protocol::Sql) {
+        if let Some(key) = raw
+            .pattern
+            .as_ref()
+            .map(|_| "match")
+            .or(raw.each.as_ref().map(|_| "each"))
+            && matches!(matches.protocol(), Protocol::Resp | Protocol::Sql)
+        {
             return Err(invalid!(
-                "`match` is for HTTP, texts and commands, not for {}",
+                "`{key}` is for HTTP, texts and commands, not for {}",
                 matches.protocol()
             ));
         }
@@ -272,16 +285,26 @@ impl TryFrom<RawRule> for AnswerRule {
                 "`chosen` needs outcome \"ok\", and excludes `value` and `empty`"
             ));
         }
+        if raw.each.is_some() && (!is_ok || raw.value.is_some() || raw.empty || raw.chosen) {
+            return Err(invalid!(
+                "`each` needs outcome \"ok\", and excludes `value`, `empty` and `chosen`"
+            ));
+        }
         if raw.error.is_some() && is_ok {
             return Err(invalid!("`error` needs outcome \"fail\" or \"info\""));
         }
+        let compile =
+            |source: Option<String>| source.as_deref().map(Pattern::new::<RequestVariable>).transpose();
+        let each = compile(raw.each)?;
+        if each.as_ref().is_some_and(|it| it.regex.is_match(b"")) {
+            return Err(invalid!(
+                "`each` matches an empty text; describe one element, as in '\\d+'"
+            ));
+        }
         Ok(AnswerRule {
             matches,
-            pattern: raw
-                .pattern
-                .as_deref()
-                .map(Pattern::new::<RequestVariable>)
-                .transpose()?,
+            pattern: compile(raw.pattern)?,
+            each,
             conditions: Conditions::try_from(raw.conditions)?,
             outcome: raw.outcome,
             value: raw.value,
@@ -414,6 +437,7 @@ impl AnswerRules {
         };
         let value = match &rule.value {
             Some(location) => format!(" with the value at {:?}", location.at.0),
+            None if rule.each.is_some() => " with an element for each match of `each`".to_owned(),
             None if rule.chosen => " with the proposed value".to_owned(),
             None if rule.empty => " and empty".to_owned(),
             None if rule.captures() => " with the first group as the value".to_owned(),
@@ -422,6 +446,7 @@ impl AnswerRules {
         MatchedRule {
             description: format!("answers[{index}]: {matches}{conditions}, so {outcome}{value}"),
             outcome: rule.outcome,
+            is_list: rule.each.is_some(),
         }
     }
 
@@ -448,7 +473,7 @@ impl AnswerRules {
 
 impl AnswerRule {
     fn has_result(&self) -> bool {
-        self.value.is_some() || self.empty || self.chosen || self.captures()
+        self.value.is_some() || self.each.is_some() || self.empty || self.chosen || self.captures()
     }
 
     /// Builds the completion for a response that matches this rule. `summary` describes the response.

@@ -83,7 +83,7 @@ fn an_unknown_field_error_lists_the_known_fields() {
         "outcom = \"fail\"",
         "17:19: workload.register.write.answers[1].outcom: unknown field `outcom`: did you mean `outcome`? \
          expected one of `status`, `reply`, `rows`, `sqlstate`, `exit`, `match`, `where`, `outcome`, \
-         `value`, `empty`, `chosen`, `error`, `redelivered`, `revision`",
+         `value`, `each`, `empty`, `chosen`, `error`, `redelivered`, `revision`",
     );
     assert_rejected(
         VALID,

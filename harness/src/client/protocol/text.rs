@@ -131,6 +131,13 @@ impl TextCall<'_> {
         Some(format!("{} {}", self.f, rule.description))
     }
 
+    /// Whether the rule for a response reads a list. The end of a line is then not the end of the response.
+    fn is_list(&self, response: &TextResponse) -> bool {
+        self.operation
+            .matching_rule(response)
+            .is_some_and(|rule| rule.is_list)
+    }
+
     /// Runs a command to completion. Dropping the future kills the command and its descendants.
     async fn run(&self, argv: Vec<String>, input: &str, response: &mut TextResponse) -> Result<(), Outcome> {
         let name = argv[0].clone();
@@ -170,6 +177,9 @@ impl TextCall<'_> {
 
     /// A command such as `nc` prints whatever has arrived, and succeeds, so its result may be cut short.
     fn check_output(&self, response: &TextResponse) -> Result<(), Outcome> {
+        if self.is_list(response) {
+            self.uptime.check()?;
+        }
         let is_ok = self.judge(response).kind == CompletionKind::Ok;
         let Some(kind) = self.kind_of(response).filter(|_| is_ok) else {
             return Ok(());

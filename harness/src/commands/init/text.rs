@@ -23,11 +23,16 @@ const DECREE_NOTE: &str = "\
 # and decisions that a node only prints.
 ";
 
-/// The workloads whose arguments and results are single words.
-const WORKLOADS: [&str; 6] = [
+const APPEND_NOTE: &str = "\
+# If your system has only one log, remove {key}. `each` matches one element of the list, in any line of the response.
+";
+
+/// The workloads whose arguments are single words, and whose results are words or lists.
+const WORKLOADS: [&str; 7] = [
     "decree",
     "register",
     "cas-register",
+    "append",
     "queue",
     "counter",
     "unique-ids",
@@ -48,7 +53,11 @@ pub fn workload(channel: Channel, name: &str) -> Result<String> {
             WORKLOADS.join(", ")
         );
     };
-    let note = if name == "decree" { DECREE_NOTE } else { "" };
+    let note = match name {
+        "decree" => DECREE_NOTE,
+        "append" => APPEND_NOTE,
+        _ => "",
+    };
     let functions = kind.functions.iter().map(|f| function(channel, kind, f));
     Ok(format!("{HEADER}{note}{}", functions.collect::<String>()))
 }
@@ -75,7 +84,9 @@ fn function(channel: Channel, kind: &Kind, f: &str) -> String {
     };
     // The lines of several decrees may be mixed in the node's output.
     let key = if is_terminal_decree { " {key}" } else { "" };
-    let mut rules = vec![if kind.returning.contains(&f) {
+    let mut rules = vec![if (kind.name, f) == ("append", "read") {
+        r#"match = '^list', each = '\d+', outcome = "ok""#.to_owned()
+    } else if kind.returning.contains(&f) {
         format!("match = '^value{key} (\\d+)', outcome = \"ok\"")
     } else {
         "match = '^ok', outcome = \"ok\"".to_owned()

@@ -25,6 +25,7 @@ fn hints(kind: EventType, value: Value, expected: Expected, received: &str, rule
         rule: rule.map(|description| descriptor::MatchedRule {
             description: description.to_owned(),
             outcome: CompletionKind::Ok,
+            is_list: false,
         }),
         ..Exchange::default()
     };

@@ -78,7 +78,7 @@ fn call_problem(chosen: &Chosen, operation: &Operation) -> Option<String> {
     let is_pair = |values: &Vec<Value>| values.len() == 2 && values.iter().all(Value::is_u64);
     let (is_valid, wanted) = match function {
         _ if model_program::is_custom(kind.model) => return None,
-        "write" => (operation.argument.is_u64(), "an \"argument\" such as 111"),
+        "write" | "append" => (operation.argument.is_u64(), "an \"argument\" such as 111"),
         "cas" => (
             operation.argument.as_array().is_some_and(is_pair),
             "an \"argument\" such as [111, 222]",

@@ -15,6 +15,9 @@ const OWN_UPDATES: std::ops::Range<u64> = 105..305;
 
 /// The operations of a store. Starts the model program, if there is one.
 fn store(plan: &Plan) -> Result<KeyValueStore> {
+    if plan.kind.model == checker::Model::Append {
+        return Ok(KeyValueStore::Lists);
+    }
     if !model_program::is_custom(plan.kind.model) {
         let has_cas = plan
             .kind

@@ -184,9 +184,9 @@ None if may_be_log && compares_values => return None,
         operations,
     };
     let is_register = ["register", "cas-register"].contains(&kind.name) && !chosen.is_keyless();
-    if chosen.reads_may_lag && kind.model != Model::Decree && !is_register {
+    if chosen.reads_may_lag && ![Model::Decree, Model::Append].contains(&kind.model) && !is_register {
         bail!(
-            "{system_name}: [workload.{}]: `reads_may_lag` is only for decrees, and for registers with {{key}}",
+            "{system_name}: [workload.{}]: `reads_may_lag` is only for decrees, for append, and for registers with {{key}}",
             chosen.section
         );
     }

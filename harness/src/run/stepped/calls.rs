@@ -1,8 +1,8 @@
 //! The clients during stepped rounds. They have no timeout: an operation ends with its response, or with its round.
 
 use crate::client::{Client, ClientSpec, Retries, RetryControl, StepSignal};
-use crate::plan::Plan;
 use crate::plan::workload::{Argument, PlannedOperation};
+use crate::plan::{Mode, Plan};
 use anyhow::{Context, Result};
 use cluster::Cluster;
 use descriptor::{Operations, Values};
@@ -156,10 +156,16 @@ impl<'a> Calls<'a> {
             self.free_client(trace, node);
         }
         let index = trace.calls.len();
+        // Without keys in the requests, all calls reach the same object.
+        let key = if self.plan.mode == Mode::SingleObject {
+            0
+        } else {
+            operation.key
+        };
         trace.calls.push(Call {
             node,
             function: operation.function.clone(),
-            key: operation.key,
+            key,
             attempt: operation.attempt,
             argument: Some(operation.argument.clone()).filter(|argument| !argument.is_null()),
             started: trace.steps.len(),
@@ -183,7 +189,7 @@ impl<'a> Calls<'a> {
             decrees.will_propose(&argument);
         }
         let loses_response = operation.attempt == Attempt::ResponseLost;
-        let operation = PlannedOperation::new(trace.key + operation.key, f, Argument::Fixed(argument));
+        let operation = PlannedOperation::new(trace.key + key, f, Argument::Fixed(argument));
         let (mut client, (interest, give_up)) = (self.idle.remove(client), oneshot::channel());
         self.used.push(client.number());
         trace.calls[index].process = Some(client.process());

@@ -4,12 +4,13 @@
 use super::budget::ShrinkTimes;
 use super::round::{Found, Purpose, RoundSetup};
 use super::stepper::ClusterStepper;
+use crate::plan::Mode;
 use checker::Family;
 use history::Note;
 use nemesis::Journal;
 use steps::{Recovery, Stepper};
 
-/// Continues the stepper's last round if it is a violation. Only the reads become part of the history.
+/// Continues the stepper's last round if it is a violation. Only the calls on the violated key become part of the history.
 pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found, times: ShrinkTimes) {
     let names_causes = stepper
         .plan
@@ -34,6 +35,9 @@ pub fn perform(stepper: &mut ClusterStepper<'_>, found: &Found, times: ShrinkTim
     };
     let (servers, mut round) = stepper.play(setup.clone(), |it| recovery.find_servers(it));
     if let Ok(servers) = servers {
+        if stepper.plan.mode == Mode::SingleObject {
+            stepper.recorder().append(round.lines);
+        }
         stepper.recorder().note(Note::FinalReads(key + offset));
         round = stepper.play(setup, |it| recovery.read(it, &servers, offset)).1;
         stepper.recorder().append(round.lines);

@@ -184,6 +184,9 @@ impl<'a> Oracle<'a> {
             .calls
             .iter()
             .filter(|call| call.ended == Some(trace.steps.len() - 1) && call.outcome != Outcome::Info);
+        // Such an append fits after all other calls. The checks of a fill would take quadratic time.
+        let is_list = self.plan.kind.model == checker::Model::Append;
+        let ended = ended.filter(|call| !(is_list && call.is_ok() && call.argument.is_some()));
         let offsets = ended.map(|call| call.key).filter(|offset| {
             self.violation.as_ref().is_none_or(
                 |known| matches!(known, Violation::Calls { key_offset, .. } if key_offset == offset),

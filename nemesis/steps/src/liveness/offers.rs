@@ -52,16 +52,16 @@ impl Offers {
         let among =
             |all: &[usize]| Vec::from_iter(check.nodes.iter().copied().filter(|node| all.contains(node)));
         let has_registers = matches!(options.store, Some(Store::Registers { .. }));
+        let new_key = options.store.as_ref().map_or(0, |store| store.new_key(trace));
         Some(Offers {
             store: options.store.clone(),
-            key: update.as_ref().map_or(trace.unused_key(), |update| update.key),
+            key: update.as_ref().map_or(new_key, |update| update.key),
             update: update.filter(|_| has_registers),
             servers: Some(among(&options.proposers)).filter(|servers| !servers.is_empty())?,
             readers: among(&options.readers),
-            goal: if has_registers {
-                Goal::Update
-            } else {
-                Goal::UpdateOrRead
+            goal: match options.store {
+                Some(Store::Registers { .. } | Store::Lists) => Goal::Update,
+                Some(Store::Objects { .. }) | None => Goal::UpdateOrRead,
             },
             span_ms: check.span_ms,
             first_call: trace.calls.len(),

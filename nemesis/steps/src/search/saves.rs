@@ -24,12 +24,14 @@ use super::merge::{Merge, merge_fields};
 use crate::saves::{Save, Saves};
 use crate::stepper::{Options, Stepper};
 use crate::trace::{Crash, SavePlace, Trace};
-use files::{Files, Sighting};
+use files::{Files, REPETITIONS_MAX, Sighting};
 use place::{Disturbance, Place, Urgency};
 
 pub(crate) use risk::Risk;
 
 const PLACES_MAX: usize = 200;
+/// The most places for the late changes of long saves. Their positions vary with the size of the state.
+const LATE_PLACES_MAX: usize = 6;
 /// If more new files than this were seen only once, their names are random, and no hold could await them.
 const SINGLE_NAMES_MAX: usize = 8;
 /// The ordinary rounds that watch the files: at least, and at most while a restart could show that a file is read.
@@ -57,6 +59,8 @@ pub(crate) struct Places {
     known: Vec<Place>,
     files: Files,
     has_random_names: bool,
+    /// Whether a late change of a long save has got no place.
+    has_left_out: bool,
     /// The rounds that have watched the files.
     watched: usize,
     /// How often each occasion has been played only to see its saves.
@@ -173,10 +177,8 @@ impl Places {
         occasion_of: impl Fn(&Save) -> Option<usize>,
     ) {
         for (save, sighting) in self.sightings(saves, first) {
-            if let Some(occasion) = occasion_of(save)
-                && let Some(place) = self.entry(&sighting.place)
-            {
-                place.note(&sighting, Some(occasion));
+            if let Some(occasion) = occasion_of(save) {
+                self.note(&sighting, Some(occasion));
             }
         }
         self.forget_outdated_places();
@@ -186,15 +188,26 @@ impl Places {
     pub(super) fn survey(&mut self, saves: &Saves, occasion_of: impl Fn(&Save) -> Option<usize>) {
         for (save, sighting) in self.sightings(saves, 0) {
             let occasion = occasion_of(save);
-            if (occasion.is_some() || sighting.may_be_urgent())
-                && let Some(place) = self.entry(&sighting.place)
-            {
-                place.note(&sighting, occasion);
+            if occasion.is_some() || sighting.may_be_urgent() {
+                self.note(&sighting, occasion);
             }
         }
         self.watched += 1;
         self.forget_outdated_places();
         self.forget_random_names();
+    }
+
+    fn note(&mut self, sighting: &Sighting, occasion: Option<usize>) {
+        match self.entry(&sighting.place, !sighting.is_left_out) {
+            Some(place) => place.note(sighting, occasion),
+            None => self.has_left_out |= sighting.place.nth > REPETITIONS_MAX,
+        }
+    }
+
+    /// Whether a save that changes two files has had no occasion yet. It may need a compaction.
+    pub(crate) fn await_compaction(&self) -> bool {
+        let mut places = self.known.iter();
+        places.any(|it| it.risk == Some(Risk::TwoFiles) && it.occasions.is_empty())
     }
 
     fn forget_outdated_places(&mut self) {
@@ -214,8 +227,11 @@ impl Places {
         }
     }
 
-    fn entry(&mut self, place: &SavePlace) -> Option<&mut Place> {
-        if self.known.len() < PLACES_MAX && self.known.iter().all(|it| it.place != *place) {
+    fn entry(&mut self, place: &SavePlace, may_add: bool) -> Option<&mut Place> {
+        let is_late = |place: &SavePlace| place.nth > REPETITIONS_MAX;
+        let late_places = self.known.iter().filter(|it| is_late(&it.place)).count();
+        let has_room = self.known.len() < PLACES_MAX && (!is_late(place) || late_places < LATE_PLACES_MAX);
+        if may_add && has_room && self.known.iter().all(|it| it.place != *place) {
             self.known.push(Place::new(place.clone()));
         }
         self.known.iter_mut().find(|it| it.place == *place)
@@ -295,6 +311,7 @@ impl Places {
         for hold in trace.holds.iter().filter(|it| it.held.is_some()) {
             if let Some(place) = self.known.iter_mut().find(|it| it.place == hold.place) {
                 place.holds += 1;
+                place.crashes += usize::from(hold.ended.is_some_and(|step| trace.is_restart(step)));
                 place.is_background |= trace.has_gone_on(hold);
                 place.failed_restarts += usize::from(hold.prevents_restart);
             }
@@ -312,12 +329,23 @@ impl Places {
             Vec::from_iter(places.map(|it| &it.place))
         };
         let is_explored = self.rounds[1] >= FUTILE_ROUNDS;
-        self.coverage.rows(
+        let mut rows = self.coverage.rows(
             options,
             is_explored.then_some(self.known.len()),
             [Disturbance::Crash, Disturbance::Input].map(untried),
             &self.files.ignored(),
-        )
+        );
+        if self.has_left_out && options.may_crash() {
+            rows.push(Coverage {
+                plan: Some("unsampled-write".to_owned()),
+                ..Coverage::untested(
+                    "a crash at each late write of a long save",
+                    "the search tries only a sample of these writes",
+                    "hold the other writes in a step file, or use crash points",
+                )
+            });
+        }
+        rows
     }
 }
 
@@ -328,12 +356,12 @@ fn work(trace: &Trace) -> usize {
 
 impl Merge for Places {
     fn merge(&mut self, before: &Places, after: &Places) {
-        merge_fields!(self, before, after: files, has_random_names, watched, explored, has_files, rounds, work, coverage;
+        merge_fields!(self, before, after: files, has_random_names, has_left_out, watched, explored, has_files, rounds, work, coverage;
             except known, running);
         for new in &after.known {
             let unknown = Place::new(new.place.clone());
             let old = before.known.iter().find(|it| it.place == new.place);
-            if let Some(own) = self.entry(&new.place) {
+            if let Some(own) = self.entry(&new.place, true) {
                 own.merge(old.unwrap_or(&unknown), new);
             }
         }

@@ -52,9 +52,10 @@ impl<'a> Causes<'a> {
         let is_source = |call: &&Call| {
             last.is_some_and(|last| call.argument.clone().map(Outcome::Ok).as_ref() == Some(&last.outcome))
         };
+        let is_contradicted = |call: &Call| last.is_some_and(|last| last.contradicts(call));
         let missed = updates()
-            .filter(|call| call.is_ok())
-            .max_by_key(|call| call.ended);
+            .filter(|call| call.is_ok() || is_contradicted(call))
+            .max_by_key(|call| (is_contradicted(call), call.ended));
         let rivals = Vec::from_iter(missed.or(rival).into_iter().chain(updates().find(is_source)));
         let end = (trace.steps.len().checked_sub(1))
             .filter(|_| trace.exit.is_some() || trace.is_violation && last.is_none());

@@ -101,7 +101,7 @@ fn action_fields(action: &Action<String, Pattern>) -> Vec<(&'static str, Value)>
         Action::DeliverAndCutPower { message } => with_pattern("deliver-and-cut-power", message),
         Action::Hold { node, place } => fields![
             "do": "hold", "node": node, "call": place.call, "file": Some(&place.file).filter(|it| !it.is_empty()),
-            "temporary": place.is_temporary.then_some(true), "nth": Some(place.nth).filter(|&it| it > 1),
+            "temporary": place.is_temporary.then_some(true), "after": place.after, "nth": Some(place.nth).filter(|&it| it > 1),
         ],
         Action::Complete { node } => fields!["do": "complete", "node": node],
     }
@@ -231,16 +231,21 @@ impl Line {
         let call = self.take("call")?;
         let call = call.ok_or(r#"a hold needs a "call", such as "write", "sync" or "rename""#)?;
         let nth = self.take("nth")?.map_or(1, NonZeroUsize::get);
+        let after: Option<String> = self.take("after")?;
+        if after.as_ref().is_some_and(|it| it.is_empty() || it.contains('/')) {
+            return Err(r#""after" needs the name of a file, without its directory"#.to_owned());
+        }
         if call == FileAction::SyncDirectory {
-            return Ok(SavePlace::new(call, "", nth));
+            return Ok(SavePlace::new(call, "", nth).after(after.as_deref()));
         }
         let file: Option<String> = self.take("file")?;
         let file = file.filter(|it| !it.is_empty() && !it.contains('/'));
         let file = file.ok_or(r#"a hold needs the name of a "file", without its directory"#)?;
-        Ok(match self.take("temporary")? {
+        let place = match self.take("temporary")? {
             Some(true) => SavePlace::temporary(call, &file, nth),
             _ => SavePlace::new(call, &file, nth),
-        })
+        };
+        Ok(place.after(after.as_deref()))
     }
 
     fn pattern(&mut self) -> Parsed<Pattern> {
@@ -316,7 +321,7 @@ mod tests {
         {"step":1,"do":"converge","nodes":["a"],"limit_ms":5000}
         {"step":1,"do":"crash","node":"a","kind":"power-failure"}
         {"step":1,"do":"deliver-and-cut-power","from":"a","to":"b"}
-        {"step":1,"do":"hold","node":"a","call":"write","file":"x.*","temporary":true,"nth":2}
+        {"step":1,"do":"hold","node":"a","call":"write","file":"x.*","temporary":true,"after":"y","nth":2}
         {"step":1,"do":"complete","node":"a"}"#;
 
     #[test]

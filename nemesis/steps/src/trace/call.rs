@@ -83,6 +83,25 @@ impl Call {
         matches!(self.outcome, Outcome::Ok(_))
     }
 
+    /// If this call has returned a list: how often that list has the argument of another call.
+    pub fn copies_of(&self, update: &Call) -> Option<usize> {
+        let Outcome::Ok(Value::Array(list)) = &self.outcome else {
+            return None;
+        };
+        let element = update.argument.as_ref().filter(|_| update.function == "append")?;
+        Some(list.iter().filter(|it| *it == element).count())
+    }
+
+    /// Whether this call has returned a list that lacks an earlier append, or has a failed or a repeated one.
+    pub fn contradicts(&self, append: &Call) -> bool {
+        match self.copies_of(append).filter(|_| self.key == append.key) {
+            None => false,
+            Some(0) => append.is_ok() && append.ended < Some(self.started),
+            Some(1) => append.outcome == Outcome::Fail && append.attempt != Attempt::Retry,
+            Some(_) => true,
+        }
+    }
+
     /// Whether both calls have the same function, key and argument.
     pub fn has_request_of(&self, other: &Call) -> bool {
         (&self.function, self.key, &self.argument) == (&other.function, other.key, &other.argument)

@@ -51,6 +51,9 @@ pub struct SavePlace {
     /// Whether each `*` in `file` matches any text, but only in files that the node has created since its start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_temporary: bool,
+    /// The pattern of a file. Calls then count only once the step has changed that file, and only if they store new bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
 }
 
 /// The wait for a call at a place, and that call.
@@ -130,6 +133,7 @@ impl SavePlace {
             file,
             nth,
             is_temporary: false,
+            after: None,
         }
     }
 
@@ -140,11 +144,20 @@ impl SavePlace {
             file: glob.to_owned(),
             nth,
             is_temporary: true,
+            after: None,
         }
     }
 
-    /// Whether a call counts for `nth`. `is_new` says that the node has created the file since its start.
-    pub fn matches(&self, call: &FileCall, is_new: bool) -> bool {
+    /// The same place after a change of a file with this name or pattern.
+    pub(crate) fn after(self, file: Option<&str>) -> SavePlace {
+        SavePlace {
+            after: file.map(pattern),
+            ..self
+        }
+    }
+
+    /// Whether a call is of this kind, and on this file. `is_new` says that the node has created the file since its start.
+    pub(crate) fn matches(&self, call: &FileCall, is_new: bool) -> bool {
         if call.call != self.call {
             false
         } else if self.is_temporary {
@@ -156,9 +169,12 @@ impl SavePlace {
 
     /// `writing wal-*.log (call 2 of a step)`
     pub fn phrase(&self) -> String {
-        match self.nth {
-            1 => self.call.phrase(&self.file),
-            nth => format!("{} (call {nth} of a step)", self.call.phrase(&self.file)),
+        let call = self.call.phrase(&self.file);
+        match (self.nth, &self.after) {
+            (1, None) => call,
+            (nth, None) => format!("{call} (call {nth} of a step)"),
+            (1, Some(file)) => format!("{call} after a change of {file}"),
+            (nth, Some(file)) => format!("{call} (call {nth} after a change of {file})"),
         }
     }
 }

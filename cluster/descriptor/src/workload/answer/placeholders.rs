@@ -23,6 +23,7 @@ impl AnswerRules {
         let rules = self.0.iter().map(|rule| AnswerRule {
             matches: rule.matches.clone(),
             pattern: rule.pattern.as_ref().map(|pattern| pattern.filled(text)),
+            each: rule.each.as_ref().map(|each| each.filled(text)),
             conditions: rule.conditions.filled(text),
             value: location(&rule.value),
             error: pointer(&rule.error),
@@ -56,7 +57,7 @@ impl AnswerRule {
         let pointers = locations.flat_map(ResultLocation::pointers);
         let pointers = pointers.chain(&self.error).chain(&self.redelivered);
         let texts = pointers.map(|pointer| pointer.0.as_str());
-        let texts = texts.chain(self.pattern.as_ref().map(Pattern::source));
+        let texts = texts.chain(self.pattern.iter().chain(&self.each).map(Pattern::source));
         texts
             .chain(self.conditions.texts())
             .flat_map(plain_text::variables)

@@ -139,6 +139,18 @@ impl AnswerRule {
     }
 }
 
+fn parse(text: &str) -> Value {
+    json::parse(text).unwrap_or_else(|_| text.into())
+}
+
+/// The list of all matches in the lines of a text, or of their first groups.
+fn elements(each: &Regex, text: &[u8]) -> Value {
+    let lines = text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
+    let matches = lines.flat_map(|line| each.captures_iter(line));
+    let texts = matches.map(|groups| groups.get(1).unwrap_or(groups.get_match()).as_bytes());
+    texts.map(|text| parse(&String::from_utf8_lossy(text))).collect()
+}
+
 impl AnswerRules {
     /// Describes the rule that matches a response: `answers[1]: status 409, so fail`.
     pub(crate) fn matching_rule(&self, response: Response<'_>) -> Option<MatchedRule> {
@@ -181,9 +193,20 @@ impl AnswerRules {
             if completion.kind == CompletionKind::Ok
                 && let Some(captured) = rule.captured(response)
             {
-                let parse = |text: &str| json::parse(text).unwrap_or_else(|_| text.into());
                 completion.value = Some(captured.as_deref().map_or(Value::Null, parse));
                 completion.captured = captured;
+            }
+            if let Some(each) = rule
+                .each
+                .as_ref()
+                .filter(|_| completion.kind == CompletionKind::Ok)
+            {
+                let group = completion.captured.take();
+                let whole = if rule.captures() { &[][..] } else { response.body };
+                completion.value = Some(elements(
+                    &each.regex,
+                    group.as_ref().map_or(whole, String::as_bytes),
+                ));
             }
             completion
         })
@@ -193,6 +216,51 @@ impl AnswerRules {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_reads_the_elements_of_all_lines_or_of_the_group() {
+        for (pattern, each, text, list) in [
+            (r"^[\d\s]*$", r"^\d+$", "7\r\n8\n7\n", "[7,8,7]"),
+            (r"^[\d\s]*$", r"\d+", "", "[]"),
+            (
+                "END",
+                r"slot \d+: (\w+)",
+                "slot 1: 7\nnoop\nslot 3: x\nEND",
+                r#"[7,"x"]"#,
+            ),
+            (r"^\d+ entries(:.*)?", r"\d+", "2 entries: 7, 8", "[7,8]"),
+            (r"^\d+ entries(:.*)?", r"\d+", "0 entries", "[]"),
+        ] {
+            let rules = serde_json::json!([{"match": pattern, "each": each, "outcome": "ok"}]);
+            let rules = AnswerRules(serde_json::from_value(rules).unwrap());
+            let completion = rules.judge(Response::of_text(text.as_bytes()), &Value::Null);
+            assert_eq!(completion.value.unwrap().to_string(), list, "{text}");
+        }
+    }
+
+    #[test]
+    fn each_needs_a_success_in_a_text_and_a_pattern_for_an_element() {
+        use serde_json::json;
+        for (rule, error) in [
+            (
+                json!({"match": "a", "each": r"\d*", "outcome": "ok"}),
+                "matches an empty text",
+            ),
+            (
+                json!({"match": "a", "each": "b", "outcome": "fail"}),
+                "needs outcome",
+            ),
+            (
+                json!({"rows": "*", "each": "b", "outcome": "ok"}),
+                "`each` is for HTTP",
+            ),
+        ] {
+            let refusal = serde_json::from_value::<AnswerRule>(rule)
+                .unwrap_err()
+                .to_string();
+            assert!(refusal.contains(error), "{refusal}");
+        }
+    }
 
     #[test]
     fn an_error_in_a_grpc_response_with_the_status_ok_is_quoted() {

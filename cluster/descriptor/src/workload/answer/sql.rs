@@ -17,6 +17,7 @@ impl AnswerRules {
     pub(crate) fn any_rows() -> AnswerRules {
         AnswerRules(vec![AnswerRule {
             pattern: None,
+            each: None,
             matches: AnswerSet::Rows(RowCount::Any),
             conditions: Default::default(),
             outcome: CompletionKind::Ok,
@@ -82,7 +83,11 @@ impl AnswerRules {
                     Some(number) => format!("default: error {number}, so {name}"),
                     None => format!("default: sqlstate {}, so {name}", error.sqlstate),
                 };
-                MatchedRule { description, outcome }
+                MatchedRule {
+                    description,
+                    outcome,
+                    is_list: false,
+                }
             }
         }
     }

@@ -73,6 +73,7 @@ fn ended_early(index: usize, cause: Outcome, may_have_changed: bool, tap: &mut T
         exchange.rule = Some(MatchedRule {
             description: format!("{reason}, so {name}"),
             outcome: kind,
+            is_list: false,
         });
     });
     outcome.caused_by(cause.failure)

@@ -50,18 +50,25 @@ impl TextCall<'_> {
         let mut earlier: Option<TextResponse> = None;
         let ending = loop {
             let kind = self.kind_of(response);
-            if kind.is_some() && response.text.ends_with(b"\n") {
+            let is_list = self.is_list(response);
+            if kind.is_some() && !is_list && response.text.ends_with(b"\n") {
                 break Ending::Newline;
             }
-            if kind.is_some() && is_json_document(&response.text) {
+            if kind.is_some() && !is_list && is_json_document(&response.text) {
                 return Ok(());
             }
             let wait = kind
                 .as_ref()
-                .and_then(|kind| self.wait_for_more(kind, earlier.is_some()));
+                .and_then(|kind| self.wait_for_more(kind, is_list, earlier.is_some()));
             let _waiting = wait.map(|_| self.spec.framing.begin_wait());
             let until = wait.map_or(deadline, |wait| deadline.min(Instant::now() + wait));
             match timeout_at(until, stream.read_buf(&mut response.text)).await {
+                Ok(Ok(0)) if response.text.is_empty() && is_list => {
+                    // A node that fails may close its connections some time before its exit.
+                    let _waiting = self.spec.framing.begin_wait();
+                    tokio::time::sleep(SILENCE.min(self.spec.timeout / 4)).await;
+                    return self.uptime.check();
+                }
                 Ok(Ok(0)) if response.text.is_empty() => {
                     let closed = Outcome::unknown("the connection was closed without a response");
                     return Err(closed.caused_by(Failure::Disconnected));
@@ -92,16 +99,17 @@ impl TextCall<'_> {
                 return Err(incomplete(response));
             }
         }
-        self.check_ending(response, ending)
+        let has_whole_lines = ending == Ending::Close && response.text.ends_with(b"\n");
+        self.check_ending(response, if has_whole_lines { Ending::Newline } else { ending })
     }
 
     /// How long to wait for more bytes of a response that a rule matches. `None` waits until the deadline.
-    fn wait_for_more(&self, kind: &str, is_half_closed: bool) -> Option<Duration> {
+    fn wait_for_more(&self, kind: &str, is_list: bool, is_half_closed: bool) -> Option<Duration> {
         let framing = &self.spec.framing;
         match framing.usual(kind) {
             _ if is_half_closed => framing.has_only_silence().then_some(SILENCE),
-            Some(Ending::Newline) => None,
-            Some(Ending::Close | Ending::Silence) => Some(HALF_CLOSE_AFTER.min(self.spec.timeout / 4)),
+            Some(Ending::Newline) if !is_list => None,
+            Some(_) => Some(HALF_CLOSE_AFTER.min(self.spec.timeout / 4)),
             None => Some(FIRST_HALF_CLOSE_AFTER.min(self.spec.timeout / 4)),
         }
     }
@@ -136,9 +144,12 @@ impl TextCall<'_> {
         }
         lease.awaits_response = true;
         let mut datagram = vec![0; DATAGRAM_BYTES_MAX];
-        while self.kind_of(response).is_none() {
+        loop {
             let bytes = socket.recv(&mut datagram).await.map_err(unknown)?;
             response.text = datagram[..bytes].to_vec();
+            if self.kind_of(response).is_some() || self.is_list(response) {
+                break;
+            }
         }
         if response.text.ends_with(b"\n") {
             self.check_ending(response, Ending::Newline)?;

@@ -18,10 +18,8 @@ impl ClusterStepper<'_> {
             return Ok(());
         }
         let awaited = place.clone();
-        self.nodes.watchers[node].hold(move |call, earlier| {
-            let matches = |call: &saves::FileCall| awaited.matches(&named(call), call.is_new);
-            matches(call) && earlier.iter().filter(|it| matches(it)).count() + 1 == awaited.nth
-        });
+        self.nodes.watchers[node]
+            .hold(move |call, earlier| seen(call).is_at(&awaited, earlier.iter().map(seen)));
         self.trace.holds.push(Hold {
             node,
             place: place.clone(),
@@ -130,6 +128,7 @@ fn seen(call: &saves::FileCall) -> SeenCall {
     SeenCall {
         call: named(call),
         is_new: call.is_new,
+        keeps_content: call.keeps_content,
         saver,
     }
 }

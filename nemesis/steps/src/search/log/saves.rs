@@ -12,10 +12,10 @@ use std::cmp::Reverse;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
-use super::execute::Move;
+use super::execute::{Move, Until};
 use super::round::{Round, others};
 use crate::search::Played;
-use crate::search::saves::{Places, Trial};
+use crate::search::saves::{Places, Risk, Trial};
 use crate::trace::Call;
 use activities::{Activity, Occasion};
 
@@ -28,6 +28,8 @@ const STEPS_MAX: usize = 400;
 const MESSAGES_MAX: usize = 900;
 /// The keys that a new leader is asked for.
 const READS: usize = 4;
+/// The latest keys before a save that changes two files. A compaction has probably moved them to its snapshot.
+const COMPACTED_KEYS: usize = 6;
 
 struct Tour<'a, 'b> {
     round: &'b mut Round<'a>,
@@ -115,12 +117,35 @@ impl Tour<'_, '_> {
         if has_input {
             self.give_input(node, trial.is_rare)?;
         }
+        let mut keys = self.round.ledger.promised_since(self.round.player.trace(), 0);
+        keys.truncate(COMPACTED_KEYS);
         let has_crashed = self.end_hold(node, trial)?;
         if self.round.player.trace().has_lost_node_in_save() || !has_input && !has_crashed {
             return Ok(());
         }
         let elects_laggard = is_aimed || self.round.chance(if has_crashed { 0.6 } else { 0.15 });
-        self.examine(node, elects_laggard)
+        self.examine(node, elects_laggard)?;
+        if has_crashed && trial.risk == Some(Risk::TwoFiles) {
+            self.read_as_leader(node, &keys)?;
+        }
+        Ok(())
+    }
+
+    /// The state that a node has restored from its snapshot shows only while that node leads.
+    fn read_as_leader(&mut self, node: usize, keys: &[u64]) -> Played {
+        if let Some(leader) = self.leader().filter(|&leader| leader != node) {
+            self.round.update_all(leader, &[node])?;
+            self.perform(Activity::Campaign, node)?;
+        }
+        // A new leader may serve no read before its first commit.
+        if self.leader() == Some(node) && self.commit_with(node)? {
+            for &key in keys {
+                self.round.read(node, key)?;
+            }
+            self.round
+                .talk(node, &self.majority(&[node])[1..], Until::Responses)?;
+        }
+        Ok(())
     }
 
     /// Crashes a held node if the trial and the round allow that, and otherwise completes its call. Returns whether it crashed.

@@ -2,6 +2,9 @@
 //!
 //! A file holds state if a node reads it, or syncs, renames or rewrites it. A log that gets a new name at each start is read
 //! only after a restart, so what one round shows about a name holds for all names with its pattern, in all later rounds.
+//!
+//! Many programs rewrite their log and their snapshot at every save, and a crash between the two is harmful only in a
+//! compaction. So a call that changes a file after another change has its own place, which other saves do not pass.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +17,8 @@ use crate::saves::{Save, Saver, Saves, SeenCall};
 use crate::search::merge::Merge;
 use crate::trace::{FileAction, SavePlace};
 
-/// Further calls of one kind on one file in one step are a loop, and no new places.
-const REPETITIONS_MAX: usize = 3;
+/// Further calls of one kind on one file in one step are a loop, and no new places. Only further changes are sampled.
+pub(super) const REPETITIONS_MAX: usize = 3;
 /// Names that look random can make any number of patterns.
 const PATTERNS_MAX: usize = 200;
 
@@ -29,6 +32,10 @@ pub(crate) struct Sighting {
     pub(super) follows_change: bool,
     pub(super) risk: Option<Risk>,
     pub(super) saver: Saver,
+    /// Whether the node would have passed the place if its calls had stored new bytes.
+    pub(crate) is_potential: bool,
+    /// Whether the place is a late change in a long save, and no part of the sample.
+    pub(super) is_left_out: bool,
 }
 
 impl Sighting {
@@ -137,27 +144,66 @@ impl Files {
     /// The places of one step, after [`Files::learn`].
     pub(super) fn sightings(&self, save: &Save, saves: &Saves) -> Vec<Sighting> {
         let is_read = |name: &str| saves.read.contains(name) || self.read.contains(&pattern(name));
-        let mut counts = BTreeMap::new();
+        let actual = risks(&save.calls, is_read, |it| !it.keeps_content);
+        let potential = risks(&save.calls, is_read, |_| true);
+        let is_between_files = |risk: &Option<(Risk, &str)>| matches!(risk, Some((Risk::TwoFiles, _)));
+        let second_file = potential.iter().position(is_between_files);
+        // The indexes of all calls at each place, and of those that store new bytes.
+        let mut passes: BTreeMap<SavePlace, [Vec<usize>; 2]> = BTreeMap::new();
+        let mut first_changes = BTreeMap::new();
         let mut follows_change = false;
         let mut sightings = Vec::new();
-        for (seen, risk) in save.calls.iter().zip(risks(&save.calls, is_read)) {
+        for (index, seen) in save.calls.iter().enumerate() {
             let mut place = self.place(seen);
-            place.nth = *counts.entry(place.clone()).and_modify(|it| *it += 1).or_insert(1);
+            let [all, changes] = passes.entry(place.clone()).or_default();
+            all.push(index);
+            changes.extend((!seen.keeps_content).then_some(index));
+            for file in seen.changed_files() {
+                first_changes.entry(file).or_insert(index);
+            }
             if !(place.is_temporary || saves.has_used(&seen.call.file) || self.read.contains(&place.file)) {
                 continue;
             }
-            if place.nth <= REPETITIONS_MAX {
-                sightings.push(Sighting {
-                    place,
-                    is_new: seen.is_new,
-                    follows_change,
-                    risk,
-                    saver: seen.saver,
-                });
+            let sighting = |place, risk: Option<(Risk, &str)>, is_potential| Sighting {
+                place,
+                is_new: seen.is_new,
+                follows_change: follows_change && !seen.keeps_content,
+                risk: risk.map(|it| it.0),
+                saver: seen.saver,
+                is_potential,
+                is_left_out: false,
+            };
+            if second_file == Some(index) && actual[index].is_none() {
+                let risk = potential[index];
+                sightings.push(sighting(place.clone().after(risk.map(|it| it.1)), risk, true));
             }
-            follows_change |= !seen.call.call.is_sync();
+            let earlier = actual[index].filter(|it| it.0 != Risk::Erasure);
+            place = place.after(earlier.map(|it| it.1));
+            place.nth = match &place.after {
+                Some(file) => changes.len() - changes.partition_point(|&it| it <= first_changes[file]),
+                None => all.len(),
+            };
+            if place.nth <= REPETITIONS_MAX || place.after.is_some() {
+                sightings.push(sighting(place, actual[index], false));
+            }
+            follows_change |= !seen.call.call.is_sync() && !seen.keeps_content;
         }
+        sample(&mut sightings);
         sightings
+    }
+}
+
+/// Keeps the last of the late changes of a step, and two others at equal distances.
+fn sample(sightings: &mut [Sighting]) {
+    let late = Vec::from_iter(
+        sightings
+            .iter_mut()
+            .rev()
+            .filter(|it| it.place.nth > REPETITIONS_MAX),
+    );
+    let distance = late.len().div_ceil(REPETITIONS_MAX);
+    for (position, sighting) in late.into_iter().enumerate() {
+        sighting.is_left_out = position % distance != 0;
     }
 }
 

@@ -63,6 +63,8 @@ pub(super) struct Place {
     pub(super) exposures: usize,
     /// The attempts in which a node has reached the place.
     pub(super) holds: usize,
+    /// The holds that have ended with a crash.
+    pub(super) crashes: usize,
     /// Whether a node has gone on while its call was held.
     pub(super) is_background: bool,
     pub(super) failed_restarts: usize,
@@ -80,6 +82,7 @@ impl Place {
             attempts: [0; 2],
             exposures: 0,
             holds: 0,
+            crashes: 0,
             is_background: false,
             failed_restarts: 0,
         }
@@ -90,7 +93,7 @@ impl Place {
         self.follows_change |= sighting.follows_change;
         self.risk = self.risk.max(sighting.risk);
         self.saver = self.saver.max(sighting.saver);
-        if let Some(occasion) = occasion {
+        if let Some(occasion) = occasion.filter(|_| !sighting.is_potential) {
             *self.occasions.entry(occasion).or_default() += 1;
         }
     }
@@ -106,7 +109,7 @@ impl Place {
             None => (0, 0.0, 0),
         };
         // A second save in one step mostly repeats the first.
-        let is_repetition = self.place.nth > 1 + usize::from(risk == Some(Risk::TwoWrites));
+        let is_repetition = self.place.nth > 1;
         if self.exposures
             < if is_repetition {
                 exposures.min(1)
@@ -122,7 +125,7 @@ impl Place {
             });
         }
         let (first_round, rounds_max) = match self.saver {
-            _ if self.attempts[Disturbance::Input as usize] > 0 || self.place.nth > 1 => return None,
+            _ if self.attempts[Disturbance::Input as usize] > 0 || self.is_later_write() => return None,
             Saver::SyncThread => (FIRST_URGENT_ROUND, 3),
             // Most such threads serve a request, and hold a lock while they save.
             Saver::SideThread if !has_had_input => (FIRST_PROBE_ROUND, 1),
@@ -134,6 +137,11 @@ impl Place {
             first_round,
             rounds_max,
         })
+    }
+
+    /// Whether the same save has had such a call before.
+    fn is_later_write(&self) -> bool {
+        self.place.nth > 1 || self.risk == Some(Risk::TwoWrites)
     }
 
     pub(super) fn sightings(&self) -> usize {
@@ -154,7 +162,7 @@ impl Place {
             Disturbance::Crash => 0.05,
             Disturbance::Input if self.is_background => 6.0,
             // A node that does nothing else is merely paused.
-            Disturbance::Input if self.place.nth > 1 || self.attempts[1] > 0 && self.holds > 0 => 0.05,
+            Disturbance::Input if self.is_later_write() || self.attempts[1] > 0 && self.holds > 0 => 0.05,
             Disturbance::Input => match self.saver {
                 Saver::SyncThread => 6.0,
                 Saver::SideThread if is_sync => 3.0,
@@ -182,13 +190,16 @@ impl Place {
 
     /// Whether a disturbance that is worth a trial has not happened yet.
     pub(super) fn is_missed(&self, disturbance: Disturbance) -> bool {
-        !self.occasions.is_empty()
-            && self.promise(disturbance) >= WORTH_A_TRIAL
-            && (self.attempts[disturbance as usize] == 0 || self.holds == 0)
+        let is_missed = match disturbance {
+            Disturbance::Crash => self.crashes == 0 && (self.risk.is_some() || !self.occasions.is_empty()),
+            Disturbance::Input => !self.occasions.is_empty() && (self.attempts[1] == 0 || self.holds == 0),
+        };
+        is_missed && self.promise(disturbance) >= WORTH_A_TRIAL
     }
 
     pub(super) fn untried(&self, may_crash: bool) -> impl Iterator<Item = Disturbance> {
         Disturbance::all(may_crash)
+            .filter(|_| !self.occasions.is_empty())
             .filter(|&it| self.is_missed(it) && self.attempts[it as usize] < ATTEMPTS_PER_HOLD)
     }
 
@@ -207,7 +218,7 @@ impl Place {
 
 impl Merge for Place {
     fn merge(&mut self, before: &Place, after: &Place) {
-        merge_fields!(self, before, after: occasions, follows_change, attempts, exposures, holds, is_background,
+        merge_fields!(self, before, after: occasions, follows_change, attempts, exposures, holds, crashes, is_background,
             failed_restarts; except place, is_new, risk, saver);
         self.is_new &= after.is_new;
         self.risk = self.risk.max(after.risk);

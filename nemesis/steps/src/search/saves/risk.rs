@@ -20,13 +20,19 @@ pub(crate) enum Risk {
     Erasure,
 }
 
-/// The risk at each call of a step. Only files that a node reads can do harm.
-pub(super) fn risks(calls: &[SeenCall], is_read: impl Fn(&str) -> bool) -> Vec<Option<Risk>> {
+/// The risk at each call of a step, and the file that an earlier call has changed. Only files that a node reads can do harm,
+/// and only calls that change them.
+pub(super) fn risks(
+    calls: &[SeenCall],
+    is_read: impl Fn(&str) -> bool,
+    is_change: impl Fn(&SeenCall) -> bool,
+) -> Vec<Option<(Risk, &str)>> {
     let mut erased = BTreeSet::new();
     let mut written = BTreeSet::new();
     let mut last = None;
     let mut risks = Vec::new();
-    for (index, SeenCall { call, .. }) in calls.iter().enumerate() {
+    for (index, seen) in calls.iter().enumerate() {
+        let call = &seen.call;
         let is_on_file = |it: &SeenCall| it.call.file == call.file;
         // The file that the call changes for the next start.
         let file = match call.call {
@@ -41,16 +47,16 @@ pub(super) fn risks(calls: &[SeenCall], is_read: impl Fn(&str) -> bool) -> Vec<O
             }
             _ => Some(call.file.as_str()),
         };
-        let Some(file) = file.filter(|it| is_read(it)) else {
+        let Some(file) = file.filter(|it| is_read(it) && is_change(seen)) else {
             risks.push(None);
             continue;
         };
         risks.push(if erased.contains(file) {
-            Some(Risk::Erasure)
-        } else if call.call != Create && last.is_some_and(|last| last != file) {
-            Some(Risk::TwoFiles)
+            Some((Risk::Erasure, file))
+        } else if let Some(other) = last.filter(|&last| call.call != Create && last != file) {
+            Some((Risk::TwoFiles, other))
         } else if call.call != Rename && written.contains(file) {
-            Some(Risk::TwoWrites)
+            Some((Risk::TwoWrites, file))
         } else {
             None
         });

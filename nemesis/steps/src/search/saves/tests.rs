@@ -16,13 +16,14 @@ fn options(may_kill: bool) -> Options {
 }
 
 /// Parses `create new, write new, rename new state`, or `restart`. A file is new from its creation to the end of the step.
+/// A call that ends with `=` keeps the content.
 fn save(text: &str) -> Save {
     let mut save = Save {
         is_restart: text == "restart",
         ..Save::default()
     };
     for call in text.split(", ").filter(|it| *it != "restart") {
-        let words = Vec::from_iter(call.split(' '));
+        let words = Vec::from_iter(call.trim_end_matches('=').split(' '));
         save.calls.push(SeenCall {
             call: FileCall {
                 call: serde_json::from_value(json!(words[0])).unwrap(),
@@ -30,6 +31,7 @@ fn save(text: &str) -> Save {
                 to: words.get(2).map(|it| it.to_string()),
             },
             is_new: text.contains(&format!("create {}", words[1])),
+            keeps_content: call.ends_with('='),
             saver: Saver::MainThread,
         });
     }
@@ -96,7 +98,9 @@ fn trials(places: &mut Places, options: &Options, count: usize) -> Vec<Trial> {
     let rng = &mut ChaCha8Rng::seed_from_u64(1);
     Vec::from_iter((0..count).map(|_| {
         let trial = places.choose(options, true, true, rng).unwrap();
-        places.entry(&trial.place).unwrap().holds += 1;
+        let place = places.entry(&trial.place, false).unwrap();
+        place.holds += 1;
+        place.crashes += usize::from(trial.crash.is_some());
         trial
     }))
 }
@@ -212,15 +216,19 @@ fn the_form_of_one_save_shows_its_risk() {
             "create new, write new, rename a old, rename new a",
             Some(("renaming new", Erasure)),
         ),
-        ("write a, write b", Some(("writing b", TwoFiles))),
+        (
+            "write a, write b",
+            Some(("writing b after a change of a", TwoFiles)),
+        ),
         (
             "create x, rename x a, create y, rename y b",
-            Some(("renaming y", TwoFiles)),
+            Some(("renaming y after a change of a", TwoFiles)),
         ),
         (
             "write a, write a",
-            Some(("writing a (call 2 of a step)", TwoWrites)),
+            Some(("writing a after a change of a", TwoWrites)),
         ),
+        ("write a=, write a, write a=", None),
         ("create new, write new, write new, rename new a", None),
         ("create new, rename new a, create new, rename new a", None),
         ("create a, write a, sync a", None),
@@ -237,6 +245,58 @@ fn the_form_of_one_save_shows_its_risk() {
         let expected = Vec::from_iter(expected.map(|(phrase, risk)| (phrase.to_owned(), risk)));
         assert_eq!(risky, expected, "{step}");
     }
+}
+
+/// The indexes of the calls of a step that a hold at a place would select.
+fn selected(step: &str, place: &SavePlace) -> Vec<usize> {
+    let calls = save(step).calls;
+    Vec::from_iter((0..calls.len()).filter(|&it| calls[it].is_at(place, calls[..it].iter().cloned())))
+}
+
+#[test]
+fn a_compaction_has_its_own_place_although_every_save_has_the_same_calls() {
+    let compaction = "create x, rename x a, create y, rename y b";
+    let is_missed = |places: &Places| {
+        let gap = places.coverage(&options(true)).remove(0).gap;
+        gap.is_some_and(|it| it.reason.contains("renaming y after a change of a"))
+    };
+    for usual in [
+        compaction.replace("y b", "y b="),
+        compaction.replace("x a", "x a="),
+    ] {
+        let mut places = places_after(&round(&[&usual], "a b"));
+        let chosen = trials(&mut places, &options(true), 50);
+        assert!(chosen.iter().all(|it| it.risk.is_none()));
+        assert!(places.await_compaction() && is_missed(&places));
+        places.survey(&round(&[compaction], "a b"), |_| Some(1));
+        let trial = trials(&mut places, &options(true), 1).remove(0);
+        assert_eq!((trial.occasion, trial.crash), (1, Some(Crash::Kill)));
+        assert_eq!(selected(&format!("{usual}, sync a"), &trial.place), [0; 0]);
+        assert_eq!(selected(compaction, &trial.place), [3]);
+        assert!(!places.await_compaction() && !is_missed(&places));
+    }
+}
+
+#[test]
+fn a_long_save_has_places_at_its_first_changes_and_at_a_sample_of_the_others() {
+    let held = |step: &str| {
+        let places = places_after(&round(&[step], "a"));
+        let risky = places.known.iter().filter(|it| it.risk.is_some());
+        let mut rows = places.coverage(&options(true)).into_iter();
+        (
+            Vec::from_iter(risky.flat_map(|it| selected(step, &it.place))),
+            rows.any(|it| it.plan.as_deref() == Some("unsampled-write")),
+        )
+    };
+    let three_numbers = ["write a=, write a=, write a=, write a"; 3].join(", ");
+    assert_eq!(held(&three_numbers), (vec![7, 11], false));
+    assert_eq!(
+        held(&["write a"; 25].join(", ")),
+        (vec![1, 2, 3, 10, 17, 24], true)
+    );
+    let growing = Vec::from_iter((1..60).map(|count| vec!["write a"; count].join(", ")));
+    let places = places_after(&round(&Vec::from_iter(growing.iter().map(String::as_str)), "a"));
+    assert_eq!(places.known.len(), 1 + REPETITIONS_MAX + LATE_PLACES_MAX);
 }
 
 #[test]

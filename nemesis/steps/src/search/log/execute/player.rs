@@ -214,7 +214,8 @@ impl<'a> Player<'a> {
     }
 
     pub(crate) fn call(&mut self, node: usize, operation: &Operation) -> Played {
-        let operation = operation.clone();
+        let store = self.stepper.options().store.as_ref().expect("a log has a store");
+        let operation = store.renewed(self.trace(), operation);
         self.step(Action::Call { node, operation })?;
         self.let_accept_call(node)
     }

@@ -19,7 +19,7 @@ pub(super) fn play(round: &mut Round<'_>) -> Played {
         return Ok(());
     }
     for _ in 0..KEYS[usize::from(round.profile.is_leaderless)] {
-        let key = round.player.trace().unused_key();
+        let key = round.ledger.new_key(round.player.trace());
         round.make(Move::AbandonAll)?;
         compete(round, key)?;
         audit(round, key)?;

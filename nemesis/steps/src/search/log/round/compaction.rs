@@ -31,7 +31,7 @@ pub(crate) const FILL_KEYS: u64 = KEYS_PER_ROUND - 12;
 impl Round<'_> {
     /// The first of these nodes gets many writes. Returns whether all have succeeded.
     pub(crate) fn fill(&mut self, nodes: &[usize], count: usize) -> Played<bool> {
-        let key = self.player.trace().unused_key();
+        let key = self.ledger.new_key(self.player.trace());
         self.make(Move::Fill {
             nodes: nodes.to_vec(),
             key,
@@ -53,7 +53,7 @@ impl Round<'_> {
         } else {
             self.rng.random_range(size..2 * size)
         };
-        let mut key = self.player.trace().unused_key();
+        let mut key = self.ledger.new_key(self.player.trace());
         if key + count.min(20) as u64 > FILL_KEYS {
             key = self.rng.random_range(1..FILL_KEYS / 2);
         }

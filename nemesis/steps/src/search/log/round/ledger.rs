@@ -1,6 +1,6 @@
 //! The keys of a round: which to write, which to read, and how many writes were read again.
 //!
-//! Most writes get a new key. With one key, a later write would hide the loss of an earlier write.
+//! Most writes get a new key. With one key, a later write would hide the loss of an earlier write. Appends share one list.
 
 use std::collections::BTreeSet;
 
@@ -40,9 +40,12 @@ impl<'a> Ledger<'a> {
         self.store.is_read(call)
     }
 
-    /// A write to an unused key, as long as there is one.
+    pub(crate) fn new_key(&self, trace: &Trace) -> u64 {
+        self.store.new_key(trace)
+    }
+
     pub(crate) fn new_write(&self, trace: &Trace) -> Operation {
-        self.write(trace, trace.unused_key())
+        self.write(trace, self.new_key(trace))
     }
 
     pub(crate) fn write(&self, trace: &Trace, key: u64) -> Operation {

@@ -120,7 +120,7 @@ impl Round<'_> {
         if !quorums.must_serve(&nodes, self.player.stepper()) {
             return Ok(());
         }
-        let key = trace.unused_key();
+        let key = self.ledger.new_key(trace);
         let server = self.run_check(&nodes, self.span_ms(quorums), true)?;
         // An old value would be a violation. A follower may refuse the read.
         for node in others(&nodes, server) {

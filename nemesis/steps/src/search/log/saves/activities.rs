@@ -117,7 +117,9 @@ impl Tour<'_, '_> {
     fn places_since(&mut self, first: usize, node: usize) -> Vec<SavePlace> {
         let saves = self.round.player.stepper().saves();
         let sightings = saves.map_or_else(Vec::new, |saves| self.places.sightings(saves, first));
-        let own = sightings.into_iter().filter(|(save, _)| save.node == node);
+        let own = sightings
+            .into_iter()
+            .filter(|(save, sighting)| save.node == node && !sighting.is_potential);
         own.map(|(_, sighting)| sighting.place).collect()
     }
 
@@ -137,8 +139,12 @@ impl Tour<'_, '_> {
     /// Writes until a node is held, or else saves in a way that few writes cause. Returns the number of writes.
     fn fill(&mut self, group: &[usize], node: usize) -> Played<usize> {
         let (known, mut written) = (self.save_count(), 0);
-        let is_awaited = self.round.player.trace().open_hold(node).is_some() && !self.is_held(node);
-        let fills = if self.round.profile.has_sent_snapshot {
+        let hold = self.round.player.trace().open_hold(node);
+        let is_awaited = hold.is_some() && !self.is_held(node);
+        let may_compact = self.round.profile.has_sent_snapshot
+            || self.places.await_compaction()
+            || is_awaited && hold.is_some_and(|it| it.place.after.is_some());
+        let fills = if may_compact {
             &FILLS[..]
         } else {
             &FILLS[..SHORT_FILLS]
