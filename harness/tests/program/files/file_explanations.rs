@@ -54,7 +54,7 @@ fn an_operation_has_its_position_and_its_client_from_the_file() {
             "Client of line 3 read 9",
         ),
     ] {
-        let summary = check(1, &file, "--model register");
+        let summary = check(1, &file, "--model register --initial null");
         assert!(summary.contains(expected), "{summary}");
     }
     let drain = edn("0 invoke enqueue 1; 3 invoke drain nil; 0 ok enqueue 1; 3 ok drain [1 9]");

@@ -173,7 +173,7 @@ const CASES: &[Case] = &[
     Case {
         about: "answers in EDN under another name, which is known",
         file: "{:process 0 :type :invoke :f :read :val nil}\n{:process 0 :type :ok :f :read :val 7}",
-        options: "--model register --map val=value",
+        options: "--model register --map val=value --initial null",
         code: INVALID,
         output: "7",
     },

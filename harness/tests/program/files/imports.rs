@@ -146,15 +146,15 @@ fn every_consistency_model_proposes_an_initial_value() {
         &[
             (
                 "--model register --consistency sequential",
-                INVALID,
-                "--initial 0",
+                REFUSED,
+                "--initial=0",
             ),
             (
                 "--model register --consistency ordered-sequential",
-                INVALID,
-                "--initial 0",
+                REFUSED,
+                "--initial=0",
             ),
-            ("--model register --consistency regular", INVALID, "--initial 0"),
+            ("--model register --consistency regular", REFUSED, "--initial=0"),
             ("--model register --consistency sequential --initial 0", VALID, ""),
         ],
     );
@@ -268,7 +268,7 @@ fn the_parts_of_one_history_get_a_hint_to_join_them() {
     let read = r#"{"client":2,"op":"read","key":"x","value":1,"start":3,"end":4}"#;
     let place = Place::new();
     let (first, second) = (place.write("1.jsonl", write), place.write("2.jsonl", read));
-    let output = place.run(&["check", &first, &second, "--model", "register"]);
+    let output = place.run(&["check", &first, &second, "--model=register", "--initial=null"]);
     assert_eq!(output.status.code(), Some(INVALID));
     assert!(err(&output).contains("--join yes"), "{}", err(&output));
     place.expect(

@@ -176,7 +176,12 @@ fn the_options_that_refusals_propose_lead_to_the_verdict() {
         let output = loop {
             let mut arguments = vec!["check", &file, "--model", "register"];
             arguments.extend(options.iter().map(String::as_str));
-            let output = place.run(&arguments);
+            let mut output = place.run(&arguments);
+            // The violation of some files is a read of an unwritten value.
+            if err(&output).contains("pass --initial=") {
+                arguments.push("--initial=null");
+                output = place.run(&arguments);
+            }
             if output.status.code() != Some(REFUSED)
                 || options.len() > 20
                 || !err(&output).contains("pass --")
