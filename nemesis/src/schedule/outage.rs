@@ -158,8 +158,10 @@ mod tests {
 
     /// The node that a fault stops or cuts off.
     fn victim(planned: &PlannedFault) -> &str {
-        let first_cut = || &planned.fault.cut()[0].0;
-        planned.fault.stopped().first().unwrap_or_else(first_cut)
+        match &planned.fault {
+            Fault::Partition { sides, .. } => &sides[0][0],
+            other => &other.stopped()[0],
+        }
     }
 
     #[test]
