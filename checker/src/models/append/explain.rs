@@ -25,7 +25,8 @@ impl Append<'_> {
             [_, _, _] => self.explain_wrong_order(name, core),
             _ => None,
         };
-        match kind {
+        // The core of a repeated element may also have the appends before it.
+        match kind.or_else(|| core.iter().find_map(|call| self.explain_read(name, call))) {
             Some((kind, sentence)) => kind.explanation(sentence, RULE),
             None => Explanation::general(name, core.len()),
         }
