@@ -111,7 +111,7 @@ impl Run {
         let mut history = history::read_bytes((text.join("\n") + "\n").as_bytes()).unwrap();
         history.nodes.sort();
         history.promises.fixed_primary = self.fixed_primary;
-        history.notes.clone_from(&self.notes);
+        history.notes.extend_from_slice(&self.notes);
         Coverage::new(&history)
     }
 }
