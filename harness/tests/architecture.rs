@@ -43,7 +43,7 @@ const ALLOWED: [(&str, &[&str]); 23] = [
     ("nemesis", &["cluster", "descriptor", "disk", "history"]),
     ("paxos", &["test-support"]),
     ("payload", &[]),
-    ("steps", &["history"]),
+    ("steps", &["history", "payload"]),
     (
         "results",
         &[

@@ -178,7 +178,7 @@ impl<'a> Story<'a> {
             .filter(move |it| it.step == step && it.is_needed == Some(true))
     }
 
-    /// The red mark of the message that arrives in a step: `late` or `duplicate`, if the violation needs that.
+    /// The mark of the message that arrives in a step: `late` or `duplicate`, if the violation needs that.
     pub fn mark(&self, step: usize) -> Option<&'static str> {
         let is = |late: bool| {
             self.needed_anomalies(step)

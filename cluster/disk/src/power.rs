@@ -123,8 +123,8 @@ pub enum LossPolicy {
     Random,
 }
 
-/// Counts of the changes that a power failure lost.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+/// The changes that a power failure lost.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Lost {
     /// Unsynced writes and truncations, in files that lost something.
     pub writes: u64,
@@ -138,6 +138,10 @@ pub struct Lost {
     pub removals: u64,
     /// Files that lost some of their unsynced changes and kept others.
     pub torn: u64,
+    /// The last names of the files that lost `writes`. Removed files have none.
+    pub contents: std::collections::BTreeSet<String>,
+    /// The names whose creation, rename or removal was undone. Of a rename, only the new name.
+    pub entries: std::collections::BTreeSet<String>,
 }
 
 impl Lost {

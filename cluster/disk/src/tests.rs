@@ -93,6 +93,7 @@ fn unsynced_writes_are_lost() {
     let lost = fixture.lose_everything();
     assert_eq!(fixture.content("log").unwrap(), "synced");
     assert_eq!((lost.writes, lost.bytes, lost.torn), (1, 12, 0));
+    assert_eq!(Vec::from_iter(lost.contents), ["log"]);
 }
 
 #[test]
@@ -129,6 +130,7 @@ fn a_synced_file_is_lost_if_its_directory_was_not_synced() {
         fixture.lose_everything(),
         Lost {
             files: 1,
+            entries: ["log".to_owned()].into(),
             ..Lost::default()
         }
     );

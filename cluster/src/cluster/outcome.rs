@@ -33,7 +33,7 @@ pub struct Killed {
 }
 
 /// A node lost power: it was killed, and its disk lost unsynced changes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PowerLost {
     /// The result of killing the node.
     pub killed: Killed,

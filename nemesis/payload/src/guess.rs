@@ -1,7 +1,6 @@
 //! Guesses the format of binary content from all messages of a system.
 
 use super::protobuf;
-use super::value::Value;
 
 /// A reading that fits all binary messages of a system.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,17 +19,8 @@ pub fn guess(messages: &[Vec<u8>]) -> Option<Guess> {
     };
     let inflated: Option<Vec<_>> = messages.iter().map(inflated).collect();
     let messages = inflated.as_deref().unwrap_or(messages);
-    let framed = |bytes: &[u8]| {
-        let mut single = super::framings(bytes).filter(|frames| frames.len() == 1);
-        single.find_map(|frames| protobuf::message(frames[0]))
-    };
-    let as_protobuf = |read: &dyn Fn(&[u8]) -> Option<Value>| {
-        let texts = messages.iter().map(|bytes| Some(read(bytes)?.to_string()));
-        Some(("protobuf", texts.collect::<Option<_>>()?))
-    };
-    let (format, texts) = as_protobuf(&protobuf::message)
-        .or_else(|| as_protobuf(&framed))
-        .or_else(|| as_protobuf(&protobuf::delimited))
+    let (format, texts) = protobuf_texts(messages)
+        .map(|texts| ("protobuf", texts))
         .or_else(|| Some(("32-bit big-endian numbers", words(messages, i32::from_be_bytes)?)))
         .or_else(|| {
             Some((
@@ -39,6 +29,23 @@ pub fn guess(messages: &[Vec<u8>]) -> Option<Guess> {
             ))
         })?;
     (!messages.is_empty()).then_some(Guess { format, texts })
+}
+
+/// The text of each message, with a line for each frame. `None` unless all messages are protobuf with the same framing.
+pub fn protobuf_texts(messages: &[Vec<u8>]) -> Option<Vec<String>> {
+    fn lines(frames: Vec<&[u8]>) -> Option<String> {
+        let texts = frames
+            .into_iter()
+            .map(|it| Some(protobuf::message(it)?.to_string()));
+        Some(texts.collect::<Option<Vec<_>>>()?.join("\n"))
+    }
+    let readers: [fn(&[u8]) -> Option<String>; 3] = [
+        |bytes| lines(vec![bytes]),
+        |bytes| super::framings(bytes).find_map(lines),
+        |bytes| lines(protobuf::delimited(bytes)?),
+    ];
+    let read_all = |read: fn(&[u8]) -> Option<String>| messages.iter().map(|bytes| read(bytes)).collect();
+    readers.into_iter().find_map(read_all)
 }
 
 /// Whether a number is plausible as a kind of message, a node, a ballot or a value.

@@ -32,7 +32,7 @@ mod xml_rpc;
 
 pub use abridge::abridged;
 pub use grpc_calls::GrpcCalls;
-pub use guess::{Guess, guess};
+pub use guess::{Guess, guess, protobuf_texts};
 pub use http::{StartLine, http};
 pub use http2::CONTROL_FRAMES;
 pub use raw::{from_hex, hex, spelled};

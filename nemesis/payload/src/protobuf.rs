@@ -14,10 +14,15 @@ pub fn message(bytes: &[u8]) -> Option<Value> {
     fields(bytes, &mut Reader::new(&[])).ok()
 }
 
-/// A message after its length as a varint, as Java's `writeDelimitedTo` writes it.
-pub fn delimited(bytes: &[u8]) -> Option<Value> {
+/// The frames of messages that each follow their length as a varint, as Java's `writeDelimitedTo` writes them.
+pub fn delimited(bytes: &[u8]) -> Option<Vec<&[u8]>> {
     let mut input = Reader::new(bytes);
-    (varint(&mut input).ok()? == input.rest().len() as u64).then(|| message(input.rest()))?
+    let mut frames = Vec::new();
+    while !input.rest().is_empty() {
+        let length = varint(&mut input).ok().filter(|&it| it > 0)?;
+        frames.push(input.take(length).ok()?);
+    }
+    Some(frames)
 }
 
 /// `limits` is shared by all nested messages.

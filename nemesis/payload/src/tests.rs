@@ -236,6 +236,9 @@ fn a_format_without_a_header_has_to_fit_all_messages() {
         guessed(&["080c", "120310f901"]).unwrap(),
         r##"{"#1":12} {"#2":{"#2":249}}"##
     );
+    for frames in ["0002080c0002080d", "02080c02080d"] {
+        assert_eq!(guessed(&[frames]).unwrap(), "{\"#1\":12}\n{\"#1\":13}");
+    }
     assert_eq!(guessed(&["080c", "080c10f901180220"]), None);
     assert_eq!(guessed(&["00000003", "0000000300"]), None);
 }

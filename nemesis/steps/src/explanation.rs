@@ -13,7 +13,7 @@
 //!
 //! A wrong accusation costs more than silence. So a rule accuses a node only of a consent that is certain, and counts every
 //! reply that may be a consent. `commitments` and `quorums` have what the rules share, and `wording` builds the sentences.
-//! `examine` tests restarts by replays, and `events` lists the votes and elections for a story.
+//! `examine` tests restarts by replays, and `events` lists the votes and elections for a story. `stalls` has a fact for each stall.
 
 mod commitments;
 mod decisions;
@@ -24,6 +24,7 @@ mod promises;
 mod proposals;
 mod quorums;
 mod reads;
+mod stalls;
 #[cfg(test)]
 mod tests;
 mod wording;
@@ -37,7 +38,7 @@ use wording::Link;
 
 /// The first broken link of a round. `None` if the trace has no baseline, or no rule is certain.
 pub fn explain(trace: &Trace) -> Option<Explanation> {
-    Some(first_link(&Conversation::new(trace)?)?.explanation(trace))
+    Some(first_link(&Conversation::new(trace).ok()?)?.explanation(trace))
 }
 
 fn first_link(round: &Conversation<'_>) -> Option<Link> {

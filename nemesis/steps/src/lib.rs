@@ -57,6 +57,6 @@ pub use trace::{
     Attempt, Conditions, Disagreement, Exit, Finding, Lag, LivenessCheck, MemberStep, OperatorCall,
     PrintedLine, Reliability, Request, StallNote, Symptom, Vote, VoteEvidence,
 };
-pub use trace::{Baseline, Election, Exchange, Explanation, Phase};
-pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace};
+pub use trace::{Baseline, Election, Exchange, Explanation, Phase, Unexplained};
+pub use trace::{FileAction, FileCall, HeldCall, Hold, SavePlace, Unsynced};
 pub use trace::{OpenWait, Timing};

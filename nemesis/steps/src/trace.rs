@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 pub use action::{Action, Crash};
 pub(crate) use action::{Subject, WRITES_PER_KEY};
 pub use call::{Attempt, Call, KEYS_PER_ROUND, Operation, Outcome};
-pub use explanation::{Baseline, Election, Exchange, Explanation, Phase};
+pub use explanation::{Baseline, Election, Exchange, Explanation, Phase, Unexplained};
 pub use finding::{Exit, LivenessCheck};
 pub use history::note::{Disagreement, PrintedLine};
 pub use history::search::{Finding, Lag, StallNote, Symptom};
@@ -28,7 +28,7 @@ pub use message::{Fate, Message, MessagePhase};
 pub use operator::{MemberStep, OperatorCall, Request};
 pub(crate) use repetition::JITTER_MS;
 pub use repetition::{Conditions, Reliability};
-pub use saves::{FileAction, FileCall, HeldCall, Hold, SavePlace};
+pub use saves::{FileAction, FileCall, HeldCall, Hold, SavePlace, Unsynced};
 pub(crate) use timing::FAIR_PAUSES_MIN;
 pub use timing::{OpenWait, Timing};
 pub use vote::{Vote, VoteEvidence};
@@ -74,9 +74,15 @@ pub struct Trace {
     /// The indexes of the steps with a restart without which a replay had no finding. Only suspected restarts are tested.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needed_restarts: Vec<usize>,
-    /// The first step that breaks a rule of the protocol, if the messages show it. It has no effect on the verdict.
+    /// The first step that breaks a rule of the protocol, if the messages show it, or a fact about a stall. It has no effect on the verdict.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explanation: Option<Explanation>,
+    /// Why a violation or a crash has no explanation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unexplained: Option<Unexplained>,
+    /// The changes of files that power failures have undone, in the order of their steps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsynced: Vec<Unsynced>,
     /// The nodes that have exited with status 0 after their decision, each with the index of that step.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub finished: BTreeMap<usize, usize>,

@@ -72,6 +72,12 @@ impl Redaction {
             .exit
             .iter_mut()
             .for_each(|exit| self.text(&mut exit.signature));
+        for lost in &mut trace.unsynced {
+            lost.contents
+                .iter_mut()
+                .chain(&mut lost.entries)
+                .for_each(|name| self.text(name));
+        }
         trace.comparison.iter_mut().for_each(|text| self.text(text));
         trace.headline.iter_mut().for_each(|text| self.text(text));
         for call in &mut trace.calls {

@@ -1,6 +1,7 @@
 //! JSON with its fields in the order of the message, and a compact notation for it:
 //! `{"type": "accept", "ballot": {"round": 2, "node": "n1"}}` becomes `accept ballot={round=2 node=n1}`.
 
+use super::shorten::is_ballot;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use indexmap::IndexMap;
 use serde::Deserialize;
@@ -42,6 +43,10 @@ fn is_kind((name, value): &(String, Json)) -> bool {
     is_type_field(name) && matches!(value, Json::Scalar(text) if text.starts_with(char::is_alphabetic))
 }
 
+fn is_tuple(fields: &[(String, Json)]) -> bool {
+    (1..=TUPLE_FIELDS_MAX).contains(&fields.len()) && fields.iter().all(|it| matches!(it.1, Json::Scalar(_)))
+}
+
 impl Json {
     /// Parses one or more JSON documents.
     pub fn parse_all(text: &str) -> Option<Vec<Json>> {
@@ -73,6 +78,19 @@ impl Json {
                 own == name && !matches!(value, Json::Scalar(_)) || value.has_nested(name)
             }),
         }
+    }
+
+    /// Whether a field with this name is one of the first two in a tuple, such as a ballot. An object that only wraps the content
+    /// of a message is no tuple.
+    pub fn begins_tuple(&self, name: &str) -> bool {
+        let Json::Object(fields) = self else { return false };
+        fields.iter().any(|(outer, value)| match value {
+            Json::Object(inner) if is_tuple(inner) => {
+                let is_wrapper = fields.len() == 1 && !is_ballot(outer) || value.has_kind();
+                !is_wrapper && inner.iter().take(2).any(|it| it.0 == name)
+            }
+            _ => value.begins_tuple(name),
+        })
     }
 
     /// Removes scalar fields by name and value, at any depth.
@@ -150,7 +168,6 @@ impl Json {
     }
 
     fn nested(&self, as_tuples: bool) -> String {
-        let is_scalar = |(_, value): &(String, Json)| matches!(value, Json::Scalar(_));
         if let Some((kind, inner)) = self.only_field() {
             return format!("{kind}{}", inner.nested(as_tuples));
         }
@@ -160,11 +177,7 @@ impl Json {
                 let items: Vec<String> = items.iter().map(|item| item.nested(as_tuples)).collect();
                 format!("[{}]", items.join(","))
             }
-            Json::Object(fields)
-                if as_tuples
-                    && (1..=TUPLE_FIELDS_MAX).contains(&fields.len())
-                    && fields.iter().all(is_scalar) =>
-            {
+            Json::Object(fields) if as_tuples && is_tuple(fields) => {
                 let values: Vec<String> = fields.iter().map(|(_, value)| value.nested(true)).collect();
                 format!("({})", values.join(","))
             }

@@ -234,11 +234,17 @@ fn uninformative_fields(trace: &Trace, parsed: &[Parsed]) -> BTreeMap<String, St
                 .iter()
                 .flat_map(Parsed::documents)
                 .any(|json| json.has_nested(name));
+        let is_spelled_in_explanation = trace.explanation.is_some()
+            && parsed
+                .iter()
+                .flat_map(Parsed::documents)
+                .any(|json| json.begins_tuple(name));
         let is_essential = is_ballot(name)
             || is_type_field(name)
             || proposed.contains(value)
             || value == "false"
-            || is_nested_elsewhere;
+            || is_nested_elsewhere
+            || is_spelled_in_explanation;
         if is_among(&NUMBER_FIELDS)
             || is_among(&SENDER_FIELDS) && depends_only_on(|message| message.from)
             || is_among(&RECEIVER_FIELDS) && depends_only_on(|message| message.to)
@@ -322,6 +328,10 @@ mod tests {
 
     /// The labels of messages that alternate between two nodes.
     fn of(texts: &[&str]) -> Labels {
+        Labels::new(&trace_of(texts))
+    }
+
+    fn trace_of(texts: &[&str]) -> Trace {
         let message = |(index, text): (usize, &&str)| Message {
             from: index % 2,
             to: 1 - index % 2,
@@ -334,7 +344,7 @@ mod tests {
             display: None,
             fate: steps::Fate::Held,
         };
-        Labels::new(&Trace {
+        Trace {
             nodes: vec!["n1".to_owned(), "n2".to_owned()],
             messages: texts.iter().enumerate().map(message).collect(),
             key: 7_000_000,
@@ -350,7 +360,7 @@ mod tests {
                 log: Vec::new(),
             }],
             ..Trace::default()
-        })
+        }
     }
 
     /// The labels, and their notes.
@@ -484,6 +494,22 @@ mod tests {
             texts,
             ["prepare ballot=(1,n1)", "refused ballot=(1,n1) promised=(2,n3)"]
         );
+    }
+
+    #[test]
+    fn the_ballot_of_an_explanation_keeps_its_constant_round() {
+        let mut trace = trace_of(&[
+            r#"{"type":"prepare","proposal":{"proposer_number":3,"sequence_number":1}}"#,
+            r#"{"type":"prepare","proposal":{"proposer_number":2,"sequence_number":1}}"#,
+            r#"{"type":"promise","proposal":{"proposer_number":3,"sequence_number":1}}"#,
+        ]);
+        trace.explanation = Some(steps::Explanation {
+            rule: String::new(),
+            text: String::new(),
+            node: 0,
+            steps: Vec::new(),
+        });
+        assert_eq!(Labels::new(&trace).texts[0], "prepare proposal=(3,1)");
     }
 
     #[test]

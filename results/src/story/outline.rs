@@ -44,12 +44,31 @@ impl Story<'_> {
             .find(|reign| reign.step == step && reign.is_exact())
     }
 
-    /// The sentences about the step that broke the protocol, if the run has found that step.
+    /// The sentences about the step that broke the protocol, if the run has found that step, or the fact about a stall.
     pub fn explanation(&self) -> Option<String> {
         Some(visible(
             &self.trace.explanation.as_ref()?.text,
             EXPLANATION_CHARS_MAX,
         ))
+    }
+
+    /// The line that says why the run has no explanation.
+    pub fn unexplained(&self) -> Option<String> {
+        Some(format!(
+            "No step is named as the mistake: {}.",
+            self.trace.unexplained?
+        ))
+    }
+
+    /// A finding may need a late message to which every node reacts correctly. So once a run has looked for the mistake, only the
+    /// marks of cited steps are red.
+    pub fn mark_style(&self, step: usize) -> Style {
+        let is_examined = self.trace.explanation.is_some() || self.trace.unexplained.is_some();
+        if is_examined && !self.is_accused(step) {
+            Style::Quiet
+        } else {
+            Style::Fault
+        }
     }
 
     /// Whether the explanation cites a step.

@@ -48,9 +48,18 @@ impl Story<'_> {
             _ => "loses power",
         };
         format!(
-            "{} {crash}{}, and restarts",
+            "{} {crash}{}, and {}",
             self.node(node),
-            self.crash_moment(step)
+            self.crash_moment(step),
+            self.restart_event(step)
         )
+    }
+
+    /// `restarts without the unsynced writes to wal`
+    pub(super) fn restart_event(&self, step: usize) -> String {
+        match self.trace.lost_changes(step) {
+            Some(changes) => format!("restarts without {}", visible(&changes, PHRASE_CHARS_MAX)),
+            None => "restarts".to_owned(),
+        }
     }
 }

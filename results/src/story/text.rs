@@ -118,6 +118,14 @@ impl Story<'_> {
     pub fn text(&self, color: bool, width: usize, is_whole: bool) -> Vec<String> {
         let mut paragraphs = vec![
             self.explanation_text(color, width),
+            painted(
+                Vec::from_iter(
+                    self.unexplained()
+                        .map(|text| (vec![Span::new(text, Style::Quiet)], 0)),
+                ),
+                color,
+                width,
+            ),
             self.outline_text(color, width),
             painted(self.rows(width, is_whole), color, width),
         ];
@@ -188,7 +196,10 @@ impl Story<'_> {
             effects.push(vec![Span::new(self.subject(step, node) + &delay, Style::Fault)]);
         }
         if let Action::DeliverAndCutPower { .. } = self.trace.steps[step].action {
-            effects.push(vec![Span::new("loses power, and restarts", Style::Fault)]);
+            effects.push(vec![Span::new(
+                format!("loses power, and {}", self.restart_event(step)),
+                Style::Fault,
+            )]);
         }
         for (node, response) in self.responses(step) {
             let mut line = [vec![Span::plain("⇒ ")], response].concat();
@@ -315,7 +326,7 @@ impl Story<'_> {
                 Style::Quiet,
             )]);
         };
-        let fault = |text: String| vec![Span::new(text, Style::Fault)];
+        let fault = |text: String| vec![Span::new(text, self.mark_style(step))];
         let parts = match self.needed_anomalies(step).find_map(|it| it.overtaken_by) {
             Some(newer) => vec![
                 fault(format!("{mark}: after ")),

@@ -11,11 +11,11 @@ impl Story<'_> {
         let mut votes: Vec<Vote> = Vec::new();
         for &vote in &self.trace.votes {
             let is_repetition = |last: &Vote| {
-                let is_copy = self.trace.delivered(vote.step).is_some_and(|request| {
-                    self.trace
-                        .delivered(last.step)
-                        .is_some_and(|it| self.labels.texts[it] == self.labels.texts[request])
-                });
+                let request = |vote: &Vote| {
+                    let message = self.trace.delivered(self.trace.input_step(vote.step))?;
+                    Some(&self.labels.texts[message])
+                };
+                let is_copy = request(&vote).is_some() && request(&vote) == request(last);
                 let has_restarted = (last.step..vote.step)
                     .any(|step| self.trace.is_restart(step) && self.trace.actor(step) == Some(vote.node));
                 (last.value, last.evidence) == (vote.value, vote.evidence) && is_copy && !has_restarted

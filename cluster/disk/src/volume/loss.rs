@@ -66,6 +66,12 @@ impl State {
                 .content
                 .lose_unsynced(&file, store, draw, journal_end)
                 .map_err(errno)?;
+            if loss.writes > 0 {
+                let name = self
+                    .path(id)
+                    .and_then(|path| Some(path.rsplit('/').next()?.to_owned()));
+                lost.contents.extend(name);
+            }
             lost.writes += loss.writes;
             lost.bytes += loss.bytes;
             lost.torn += u64::from(loss.torn);
@@ -75,6 +81,12 @@ impl State {
 
     /// Undoes a change. All later changes were undone already or are unrelated.
     fn undo(&mut self, change: Change, lost: &mut Lost) -> Result<(), Errno> {
+        if let Change::Created { location, .. }
+        | Change::Removed { location, .. }
+        | Change::Renamed { to: location, .. } = &change
+        {
+            lost.entries.insert(location.name.to_string_lossy().into_owned());
+        }
         match change {
             Change::Created { location, child, .. } if child.is_dir => {
                 lost.files += 1;

@@ -314,23 +314,28 @@ impl<'a> Nodes<'a> {
         Ok(disk.aim(Aim::before_any_sync())?)
     }
 
-    /// Stops a node, and ends its connections. A node that has exited by itself stays as it is.
-    pub fn crash(&mut self, node: usize, kind: Crash) -> Stepped {
+    /// Stops a node, and ends its connections. A node that has exited by itself stays as it is. Returns the changes
+    /// that its disk has lost.
+    pub fn crash(&mut self, node: usize, kind: Crash) -> Stepped<disk::Lost> {
         let (cluster, name) = (self.cluster, &self.cluster.nodes()[node]);
         cluster.node_files().end_work();
+        let mut lost = disk::Lost::default();
         if cluster.state(name) == NodeState::Up {
-            Handle::current().block_on(async {
-                match kind {
-                    Crash::Kill => cluster.kill(name).await.map(drop),
-                    Crash::PowerFailure => cluster.lose_power(name, LossPolicy::Everything).await.map(drop),
+            let runtime = Handle::current();
+            match kind {
+                Crash::Kill => drop(runtime.block_on(cluster.kill(name))?),
+                Crash::PowerFailure => {
+                    lost = runtime
+                        .block_on(cluster.lose_power(name, LossPolicy::Everything))?
+                        .lost;
                 }
-            })?;
+            }
         }
         self.watchers.get(node).inspect(|it| it.forget_process());
         self.spinners.get_mut().forget(node);
         self.network.exchange();
         self.network.disconnect(node);
-        self.settle()
+        self.settle().map(|()| lost)
     }
 
     /// Starts a node that is down. If the node exits instead, even with the help of its peers, returns its exit.

@@ -12,7 +12,7 @@ use crate::process::finding_deadline;
 use checker::ShrinkBudget;
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
-use steps::{Baseline, Clusters, FewerSteps, Finding, Reliability, Search, Stopped, Trace, TrialResult};
+use steps::{Baseline, Clusters, FewerSteps, Reliability, Search, Stopped, Trace, TrialResult, Unexplained};
 
 /// A replay has to stay quick, so it tests its late messages only if it has at most this many.
 const REPLAY_EXPERIMENTS_MAX: usize = 4;
@@ -48,30 +48,26 @@ impl SteppedRounds<'_> {
         let baseline = self.observe_baseline(stepper, found, times);
         let mut trace = self.reduce(stepper, workers, found, search.is_some(), times);
         search.inspect(|search| search.label_phases(&mut trace));
-        trace.baseline = baseline;
         let setup = found.setup_until(times.explanation(stepper.now()));
-        stepper.play(setup, |it| steps::examine(trace, it)).0
+        stepper.play(setup, |it| steps::examine(trace, baseline, it)).0
     }
 
-    /// No rule explains a stall. Nodes that are left running have to keep the data of their finding.
     fn observe_baseline(
         &self,
         stepper: &mut ClusterStepper<'_>,
         found: &Found,
         times: ShrinkTimes,
-    ) -> Option<Baseline> {
+    ) -> Result<Baseline, Unexplained> {
         let trace = found.trace();
-        if trace.finding() == Some(Finding::Stall)
-            || trace.messages.is_empty()
-            || self.plan.config.leave_db_running
-        {
-            return None;
+        if trace.messages.is_empty() {
+            return Err(Unexplained::NoMessages);
+        } else if self.plan.config.leave_db_running {
+            return Err(Unexplained::KeepsData);
         }
         let mut setup = found.setup_until(times.explanation(stepper.now()));
         // The baseline of a log needs an election.
         setup.rules.starts_cold |= self.stepping.has_keys;
-        let (baseline, _) = stepper.play(setup, |it| steps::observe_baseline(trace, it));
-        baseline.ok().flatten()
+        stepper.play(setup, |it| steps::observe_baseline(trace, it)).0
     }
 
     fn reduce(

@@ -422,7 +422,7 @@ impl<'a> ClusterStepper<'a> {
             frozen = self.nodes.freeze_before_sync(node)?;
             self.nodes.settle()?;
         }
-        self.nodes.crash(node, Crash::PowerFailure)?;
+        self.crash(node, Crash::PowerFailure)?;
         drop(frozen);
         self.restart(node)
     }

@@ -140,6 +140,7 @@ fn soak_the_power_fails_between_a_response_and_its_sync() {
         "--nemesis kill,disk",
     );
     assert!(verbs(&place).contains(&"deliver-and-cut-power".to_owned()));
+    assert!(place.results()["steps"]["unsynced"][0]["entries"][0].is_string());
 }
 
 /// The live tests show that a machine with namespaces is not refused.

@@ -126,8 +126,12 @@ func finish(n *node, output io.Writer) {
 		if m.Snapshot != nil {
 			m.Snapshot = &snapshot{Index: m.Snapshot.Index}
 		}
+		isCut := len(m.Entries) > 1
 		m.Entries = m.Entries[:min(len(m.Entries), 1)]
 		text, _ := json.Marshal(m)
+		if isCut {
+			text = append(text, "…"...) // An explanation then allows for further entries.
+		}
 		fmt.Fprintf(output, "message %d %d %s\n", position(m.To), len(sent)-1, text)
 	}
 	for _, r := range n.responses {

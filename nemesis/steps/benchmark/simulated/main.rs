@@ -218,12 +218,12 @@ impl Job {
 
     fn explain(&self, cluster: &mut impl Stepper, result: &mut Value) {
         if self.explains && result["is_found"] == true {
-            let mut shrunk = match &self.kept {
+            let shrunk = match &self.kept {
                 Some(kept) => kept.trace.clone(),
                 None => steps::shrink(&cluster.trace().clone(), cluster),
             };
-            shrunk.baseline = steps::observe_baseline(&shrunk, cluster).unwrap();
-            result["trace"] = json!(steps::examine(shrunk, cluster));
+            let baseline = steps::observe_baseline(&shrunk, cluster);
+            result["trace"] = json!(steps::examine(shrunk, baseline, cluster));
         }
     }
 

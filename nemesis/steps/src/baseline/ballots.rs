@@ -3,7 +3,9 @@
 //! A ballot is a number that a node's requests of both phases share. The baseline has one attempt, in which many fields are
 //! equal by chance, so the attempts of the finding choose among them.
 
-use super::fields::{Fields, last_name};
+use std::cmp::Reverse;
+
+use super::fields::{Fields, is_position, last_name};
 use super::forms::{Form, Forms};
 use super::parts::Part;
 use crate::trace::{Phase, Trace};
@@ -63,6 +65,11 @@ pub(super) fn locate(forms: &mut Forms, trace: &Trace, parts: &[Part]) -> Option
     let keys = |key: fn(&Candidate<'_>) -> String| Vec::from_iter(chosen.iter().map(key));
     let (prepare_keys, accept_keys) = (keys(|it| it.prepare.to_owned()), keys(|it| it.accept.to_owned()));
     let numbers = Vec::from_iter(chosen.iter().map(|it| it.number));
+    let pairs = Vec::from_iter(parts.iter().filter_map(|reply| {
+        let cause = trace.delivered(trace.input_step(reply.sent))?;
+        let request = parts[..parts.partition_point(|it| it.message <= cause)].last()?;
+        (reply.phase.is_none() && request.from == reply.to).then_some((request, reply))
+    }));
     for form in forms.all.iter_mut().filter(|it| it.phase != Phase::Other) {
         let usual = if form.phase == Phase::Prepare {
             &prepare_keys
@@ -70,15 +77,35 @@ pub(super) fn locate(forms: &mut Forms, trace: &Trace, parts: &[Part]) -> Option
             &accept_keys
         };
         let requests = Vec::from_iter(form.examples.iter().map(|it| &it.request));
-        let ballot_keys = find(&requests, &numbers, usual, form.phase != Phase::Heartbeat);
-        form.echo_keys = find(&Vec::from_iter(form.consents()), &numbers, usual, true);
+        let ballot_keys = find(
+            &requests,
+            &numbers,
+            usual,
+            form.phase != Phase::Heartbeat,
+            |_, _| 0,
+        );
+        // In the baseline, the term, a flag and the number of a node may all be 1.
+        let echoes = |key: &str, asked: &str| {
+            let of_form = pairs.iter().filter(|it| it.0.phase == Some(form.phase));
+            of_form
+                .filter(|it| it.1.fields.number(key) == it.0.fields.number(asked))
+                .count()
+        };
+        form.echo_keys = find(&Vec::from_iter(form.consents()), &numbers, usual, true, echoes);
         form.ballot_keys = ballot_keys;
     }
     Some(())
 }
 
-/// The keys at which all examples have the numbers of a ballot. Empty if there are none.
-fn find(examples: &[&Fields], numbers: &[i64], usual: &[String], may_guess: bool) -> Vec<String> {
+/// The keys at which all examples have the numbers of a ballot. Empty if there are none. Unless a key has the usual name,
+/// the highest `score` for it and the usual key decides.
+fn find(
+    examples: &[&Fields],
+    numbers: &[i64],
+    usual: &[String],
+    may_guess: bool,
+    score: impl Fn(&str, &str) -> usize,
+) -> Vec<String> {
     let mut keys: Vec<String> = Vec::new();
     for (&number, usual) in numbers.iter().zip(usual) {
         let fields = examples.iter().take(1).flat_map(|it| it.numeric());
@@ -88,7 +115,16 @@ fn find(examples: &[&Fields], numbers: &[i64], usual: &[String], may_guess: bool
                 && !keys.iter().any(|it| it == key)
                 && examples.iter().all(|it| it.number(key) == Some(number))
         });
-        match equal.min_by_key(|key| (key != usual, last_name(key) != last_name(usual))) {
+        let rank = |key: &&str| {
+            let is_namesake = last_name(key) == last_name(usual);
+            (
+                !is_namesake || is_position(key),
+                Reverse(score(key, usual)),
+                key != usual,
+                !is_namesake,
+            )
+        };
+        match equal.min_by_key(rank) {
             Some(key) => keys.push(key.to_owned()),
             None => return Vec::new(),
         }
@@ -113,6 +149,9 @@ impl<'a> Evidence<'a> {
                 number,
             })
         });
+        // The first request may already have the value.
+        let value = self.trace.baseline.as_ref().and_then(|it| it.value);
+        let pairs = pairs.filter(|it| Some(it.number) != value);
         let candidates =
             Vec::from_iter(pairs.filter(|it| !self.is_sender(it) && !self.is_constant_label(it)));
         let best = *candidates.iter().rev().max_by_key(|it| {
@@ -176,7 +215,12 @@ impl<'a> Evidence<'a> {
                 Vec::from_iter(all)
             };
             let prepare = members(self.prepare.request(), member.prepare);
-            let accept = members(self.accept.request(), member.accept);
+            let mut accept = members(self.accept.request(), member.accept);
+            accept.sort_by_key(|field| {
+                prepare
+                    .iter()
+                    .position(|it| last_name(&it.key) == last_name(&field.key))
+            });
             if prepare.len() < 2
                 || !prepare
                     .iter()
@@ -241,7 +285,13 @@ impl<'a> Evidence<'a> {
             (it.reply.as_ref())
                 .is_none_or(|reply| reply.number(candidate.prepare) == Some(it.to as i64 + offset))
         });
-        is_personal || has_own_number && self.is_node_number(candidate)
+        let is_own_number = has_own_number && self.is_node_number(candidate);
+        if is_position(candidate.prepare) {
+            // Any flag would echo a 1.
+            is_own_number && (candidate.number == 1 || !self.is_echoed(candidate))
+        } else {
+            is_personal || is_own_number
+        }
     }
 
     /// Whether a consent repeats the number, other than as its receiver.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::learn;
 use crate::stepper::{Options, Stepper, Stopped, Store};
-use crate::trace::{Action, Baseline, Operation, Trace};
+use crate::trace::{Action, Baseline, Call, Operation, Outcome, Trace, Unexplained};
 
 const STEPS_MAX: usize = 600;
 /// The most deliveries in a row. Some nodes never run out of messages.
@@ -18,27 +18,31 @@ const PROPOSAL: i64 = 187;
 /// Further writes show which fields vary.
 const FURTHER_WRITES: usize = 3;
 const HEARTBEAT_WAITS: usize = 3;
+/// The most rounds in which a proposal may send messages, and yet fail.
+const FAILED_PROPOSALS_MAX: usize = 2;
+/// Longer than a lease.
+const PAUSE_MS: u64 = 60_000;
 
-/// Begins a round, and learns the protocol from it. `None` if the round is unlike Paxos and Raft.
-pub fn observe_baseline(finding: &Trace, stepper: &mut impl Stepper) -> Result<Option<Baseline>, Stopped> {
+/// Begins a round, and learns the protocol from it. Fails if the round is unlike Paxos and Raft, or the stepper stops.
+pub fn observe_baseline(finding: &Trace, stepper: &mut impl Stepper) -> Result<Baseline, Unexplained> {
     let options = stepper.options().clone();
-    stepper.begin_round()?;
     let mut round = CalmRound {
         stepper,
         options: &options,
     };
-    match &options.store {
-        Some(store) => round.play_log(store)?,
-        None => {
-            // The first proposer may skip the first phase, and some nodes may refuse all proposals.
-            let callers = finding.calls.iter().map(|call| call.node);
-            let proposer = callers.filter(|node| options.proposers.contains(node)).max();
-            if let Some(proposer) = proposer.or(options.proposers.last().copied()) {
-                round.play_decree(proposer)?;
-            }
-        }
-    }
-    Ok(learn::baseline(stepper.trace(), &options))
+    round
+        .stepper
+        .begin_round()
+        .map_err(|Stopped| Unexplained::Interrupted)?;
+    let played = match &options.store {
+        Some(store) => round.play_log(store),
+        None => round.play_decree(finding),
+    };
+    // The time may run out when the round has shown enough.
+    let learned = learn::baseline(round.stepper.trace(), &options);
+    let mut baseline = learned.map_err(|reason| played.map_or(Unexplained::Interrupted, |()| reason))?;
+    baseline.has_local_reads = baseline.has_local_reads && round.lease_expires() != Ok(false);
+    Ok(baseline)
 }
 
 struct CalmRound<'a> {
@@ -98,12 +102,51 @@ impl CalmRound<'_> {
         Ok(self.stepper.trace().calls.last().is_some_and(|it| it.is_ok()))
     }
 
-    fn play_decree(&mut self, node: usize) -> Result<(), Stopped> {
-        self.stepper.perform(Action::Propose {
-            node,
-            value: PROPOSAL,
-        })?;
-        self.finish_call().map(drop)
+    /// Tries the nodes in turn, because some roles refuse all proposals.
+    fn play_decree(&mut self, finding: &Trace) -> Result<(), Stopped> {
+        let has_proposed = |node: usize| {
+            let mut proposals = finding.calls.iter().filter(|it| it.argument.is_some());
+            proposals.any(|it| it.node == node && it.outcome != Outcome::Fail)
+        };
+        // The first proposer may skip the first phase.
+        let mut nodes = self.options.proposers.clone();
+        nodes.sort_by_key(|&node| Reverse((has_proposed(node), node)));
+        let mut failures = 0;
+        for node in nodes {
+            let trace = self.stepper.trace();
+            if !trace.messages.is_empty() || trace.has_finding() {
+                failures += 1;
+                if failures == FAILED_PROPOSALS_MAX {
+                    break;
+                }
+                self.stepper.begin_round()?;
+            }
+            self.stepper.perform(Action::Propose {
+                node,
+                value: PROPOSAL,
+            })?;
+            if self.finish_call()? {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether the node of the last read stops reading alone after a long pause, as the holder of a lease does.
+    fn lease_expires(&mut self) -> Result<bool, Stopped> {
+        let read = self.stepper.trace().calls.last();
+        let Some((node, operation)) = read
+            .map(|it| (it.node, it.operation()))
+            .filter(|_| !self.is_over())
+        else {
+            return Ok(true);
+        };
+        self.stepper.skip_time(PAUSE_MS)?;
+        self.stepper.perform(Action::wait(node, WAIT_MS))?;
+        if !self.is_over() {
+            self.stepper.perform(Action::Call { node, operation })?;
+        }
+        Ok(self.is_over() || !self.stepper.trace().calls.last().is_some_and(Call::is_ok))
     }
 
     fn call(&mut self, node: usize, operation: &Operation) -> Result<bool, Stopped> {
@@ -118,7 +161,13 @@ impl CalmRound<'_> {
     }
 
     fn write(&mut self, store: &Store, node: usize) -> Result<bool, Stopped> {
-        self.call(node, &store.write(self.stepper.trace(), 1))
+        let known = self.stepper.trace().messages.len();
+        let is_ok = self.call(node, &store.write(self.stepper.trace(), 1))?;
+        // The write may go out with the next heartbeat.
+        if is_ok && self.stepper.trace().messages.len() == known {
+            self.wait()?;
+        }
+        Ok(is_ok)
     }
 
     fn play_log(&mut self, store: &Store) -> Result<(), Stopped> {

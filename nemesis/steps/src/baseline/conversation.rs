@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::ballots::{self, Ballot, DISTINCT_MIN};
 use super::forms::Forms;
 use super::parts::{self, Pairing, Part, Verdict};
-use crate::trace::{Baseline, Fate, Outcome, Phase, Trace};
+use crate::trace::{Baseline, Fate, Outcome, Phase, Trace, Unexplained};
 
 /// The rules compare all pairs of messages.
 const MESSAGES_MAX: usize = 6000;
@@ -37,16 +37,14 @@ pub(crate) struct Consent<'a> {
 }
 
 impl<'a> Conversation<'a> {
-    /// `None` if the trace has no baseline, is very long or incomplete, or its requests have no ballots.
-    pub(crate) fn new(trace: &'a Trace) -> Option<Conversation<'a>> {
-        let baseline = trace
-            .baseline
-            .as_ref()
-            .filter(|_| trace.messages.len() <= MESSAGES_MAX)?;
+    pub(crate) fn new(trace: &'a Trace) -> Result<Conversation<'a>, Unexplained> {
+        let baseline = trace.baseline.as_ref().ok_or(Unexplained::NoPhases)?;
         // A stored trace lacks the messages of its fills, so their writes would seem to have reached no node.
         let has_messages = |step: usize| trace.sent_in(step).any(|it| it.fate == Fate::Delivered(step));
-        if (0..trace.steps.len()).any(|step| trace.is_fill(step) && !has_messages(step)) {
-            return None;
+        if trace.messages.len() > MESSAGES_MAX
+            || (0..trace.steps.len()).any(|step| trace.is_fill(step) && !has_messages(step))
+        {
+            return Err(Unexplained::TooLong);
         }
         let mut forms = Forms::new(baseline, &trace.nodes);
         let mut parts = parts::split(trace);
@@ -54,9 +52,10 @@ impl<'a> Conversation<'a> {
         for (part, form) in parts.iter_mut().zip(&request_forms) {
             part.phase = form.map(|form| forms.all[form].phase);
         }
-        ballots::locate(&mut forms, trace, &parts)?;
-        let prepare = forms.all.iter().find(|it| it.phase == Phase::Prepare)?;
-        let key = prepare.ballot_keys.first()?;
+        ballots::locate(&mut forms, trace, &parts).ok_or(Unexplained::NoBallot)?;
+        let prepare = forms.all.iter().find(|it| it.phase == Phase::Prepare);
+        let first_key = prepare.and_then(|it| Some((it, it.ballot_keys.first()?)));
+        let (prepare, key) = first_key.ok_or(Unexplained::NoBallot)?;
         // Terms count from 1, and a ballot often has the number of its node.
         let is_count = prepare.ballot_keys.len() == 1 && prepare.request().number(key) < Some(DISTINCT_MIN);
         let name = key.to_lowercase();
@@ -91,27 +90,27 @@ impl<'a> Conversation<'a> {
             let nodes = Vec::from_iter(votes.flat_map(|it| [it.request.from, it.reply.from]));
             conversation.voters.extend(nodes);
         }
-        Some(conversation)
+        Ok(conversation)
     }
 
-    /// A ballot as the labels of messages show it: `13` or `(1,n3)`. Of the parts after the second, it has only those that vary.
+    /// A ballot as the labels of messages show it: `13` or `(1,n3)`, in the order of the message. Of the parts after the second,
+    /// it has only those that vary.
     pub(crate) fn spelled(&self, ballot: &Ballot) -> String {
-        let prepare = self.forms.all.iter().find(|it| it.phase == Phase::Prepare);
-        let node = |position: usize, number: i64| {
-            let form = prepare?;
-            form.request().node_keys.get(form.ballot_keys.get(position)?)?;
-            self.trace
-                .nodes
-                .get(usize::try_from(number).ok()?.checked_sub(1)?)
-        };
-        let is_shown = |&(position, number): &(usize, &i64)| {
+        let prepares = self.forms.all.iter().filter(|it| it.phase == Phase::Prepare);
+        let fields = prepares.take(1).flat_map(|form| {
+            form.request().numeric().filter_map(|(key, _)| {
+                let rank = form.ballot_keys.iter().position(|it| it == key)?;
+                Some((rank, form.request().node_keys.contains(key)))
+            })
+        });
+        let parts = Vec::from_iter(fields.enumerate().filter_map(|(position, (rank, is_node))| {
+            let number = ballot.0.get(rank)?;
             let mut ballots = self.parts.iter().filter_map(|it| it.ballot.as_ref());
-            position < 2 || ballots.any(|other| other.0.get(position) != Some(number))
-        };
-        let shown = ballot.0.iter().enumerate().filter(is_shown);
-        let parts = Vec::from_iter(
-            shown.map(|(at, &number)| node(at, number).cloned().unwrap_or_else(|| number.to_string())),
-        );
+            let is_shown = position < 2 || ballots.any(|other| other.0.get(rank) != Some(number));
+            let node = usize::try_from(*number).ok().filter(|_| is_node);
+            let name = node.and_then(|it| self.trace.nodes.get(it.checked_sub(1)?));
+            is_shown.then(|| name.cloned().unwrap_or_else(|| number.to_string()))
+        }));
         match &parts[..] {
             [number] => number.clone(),
             _ => format!("({})", parts.join(",")),
@@ -138,13 +137,14 @@ impl<'a> Conversation<'a> {
                 self.values.extend(part.value.filter(|&it| it > 0));
             }
             // A proposer that asks in turn has not needed all acceptors in the baseline.
-            if is_decree && form.phase == Phase::Prepare {
+            if is_decree && form.phase == Phase::Prepare && form.examples.iter().all(|it| it.to != part.to) {
                 self.voters.insert(part.to);
             }
         }
     }
 
-    fn verdict(&self, request: &Part, reply: &Part) -> Verdict {
+    /// What a reply says on its face, whether or not its sender has a reason to refuse.
+    pub(crate) fn verdict(&self, request: &Part, reply: &Part) -> Verdict {
         let Some(form) = self.request_forms[request.index] else {
             return Verdict::Unclear;
         };
@@ -274,6 +274,11 @@ impl<'a> Conversation<'a> {
         reply.numbers().len() >= consents.map(|it| it.numbers.len()).max().unwrap_or(0) + REPORT_NUMBERS_MIN
     }
 
+    /// Whether requests of this type have got replies in the baseline.
+    pub(crate) fn expects_reply(&self, request: &Part) -> bool {
+        self.request_forms[request.index].is_some_and(|it| self.forms.all[it].consents().next().is_some())
+    }
+
     pub(crate) fn request_of(&self, reply: &Part) -> Option<&Part> {
         reply.request.map(|request| &self.parts[request])
     }
@@ -337,7 +342,7 @@ impl<'a> Conversation<'a> {
             .parts
             .iter()
             .filter(|it| it.from == node && (first..=last).contains(&it.sent));
-        own.any(|it| it.phase.is_none() && it.request.is_none())
+        own.any(|it| it.phase.is_none() && it.request.is_none() && !it.may_be_greeting)
     }
 
     /// Whether a node is a voter whose consent to its own requests no message shows.

@@ -134,8 +134,7 @@ impl Fields {
 
     /// Supposes integers of four bytes, after a shorter header. Small numbers show their order of bytes.
     fn add_binary(&mut self, hex: &str) {
-        let byte = |at: usize| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok();
-        let bytes = Vec::from_iter((0..).step_by(2).map_while(byte));
+        let bytes = payload::from_hex(hex);
         let (header, words) = bytes.as_rchunks::<4>();
         let words = words
             .iter()
@@ -187,6 +186,11 @@ impl Fields {
 /// The end of a key, which fields with the same meaning share even if their paths differ.
 pub(super) fn last_name(key: &str) -> &str {
     key.rsplit('/').next().unwrap_or(key)
+}
+
+/// Whether a key is a position or a field number of protobuf. Such a key means nothing in another type of message.
+pub(super) fn is_position(key: &str) -> bool {
+    !last_name(key).contains(char::is_alphabetic)
 }
 
 /// Whether a token has only letters, or is the name of a phase such as `1a` or `Phase2b`.

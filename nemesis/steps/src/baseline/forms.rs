@@ -10,14 +10,35 @@ use crate::trace::{Baseline, Phase};
 const COMMON_NAMES_MIN: f64 = 0.5;
 
 /// Tells the types of message apart.
-#[derive(Default)]
 pub(super) struct Types {
     pub(super) type_field: Option<String>,
     /// The keys at which the nodes have different words in the same reply, such as their names.
-    pub(super) personal: BTreeSet<String>,
+    personal: BTreeSet<String>,
+    /// The signatures that name a type of request, whichever other fields an encoder omits.
+    named: BTreeSet<BTreeSet<Field>>,
 }
 
 impl Types {
+    pub(super) fn new(type_field: Option<String>, examples: &[Example]) -> Types {
+        let mut types = Types {
+            type_field,
+            personal: personal_keys(examples),
+            named: BTreeSet::new(),
+        };
+        let signature = |fields| BTreeSet::from_iter(types.signature(fields).into_iter().cloned());
+        let answered = examples.iter().filter(|it| it.reply.is_some());
+        let requests = BTreeSet::from_iter(answered.map(|it| signature(&it.request)));
+        let replies = BTreeSet::from_iter(examples.iter().filter_map(|it| it.reply.as_ref()).map(signature));
+        if requests.len() > 1 {
+            types.named = requests
+                .difference(&replies)
+                .filter(|it| !it.is_empty())
+                .cloned()
+                .collect();
+        }
+        types
+    }
+
     /// The fields that all messages of one type share: words, structures and the field with the type.
     pub(super) fn signature<'a>(&self, fields: &'a Fields) -> BTreeSet<&'a Field> {
         let is_fixed = |it: &&Field| {
@@ -29,7 +50,19 @@ impl Types {
     }
 
     pub(super) fn are_alike(&self, first: &Fields, second: &Fields) -> bool {
-        self.signature(first) == self.signature(second) && common_names(first, second) >= COMMON_NAMES_MIN
+        let signature = self.signature(first);
+        signature == self.signature(second)
+            && (self
+                .named
+                .iter()
+                .any(|it| it.iter().eq(signature.iter().copied()))
+                || common_names(first, second) >= COMMON_NAMES_MIN)
+    }
+
+    /// Whether a message has the signature of a shorter one. The entries of a log can add words and structures.
+    pub(super) fn extends(&self, longer: &Fields, shorter: &Fields) -> bool {
+        let signature = self.signature(shorter);
+        !signature.is_empty() && signature.is_subset(&self.signature(longer))
     }
 }
 
@@ -63,6 +96,7 @@ pub(super) struct Form {
 pub(super) struct Forms {
     pub(super) types: Types,
     pub(super) all: Vec<Form>,
+    is_log: bool,
 }
 
 impl Forms {
@@ -73,10 +107,7 @@ impl Forms {
             request: Fields::parse(&it.request, nodes),
             reply: it.reply.as_ref().map(|reply| Fields::parse(reply, nodes)),
         }));
-        let types = Types {
-            type_field: baseline.type_field.clone(),
-            personal: personal_keys(&examples),
-        };
+        let types = Types::new(baseline.type_field.clone(), &examples);
         let mut all: Vec<Form> = Vec::new();
         for (example, exchange) in examples.into_iter().zip(&baseline.exchanges) {
             let is_same = |form: &&mut Form| {
@@ -93,7 +124,11 @@ impl Forms {
                 }),
             }
         }
-        Forms { types, all }
+        Forms {
+            types,
+            all,
+            is_log: baseline.is_log,
+        }
     }
 
     /// The position of the form of a request. `None` for a reply, or for an unknown type.
@@ -102,11 +137,23 @@ impl Forms {
             let requests = form.examples.iter().map(move |it| (&it.request, Some(position)));
             requests.chain(form.consents().map(|reply| (reply, None)))
         });
-        let signature = self.types.signature(fields);
-        let alike = examples.filter(|(example, _)| self.types.signature(example) == signature);
+        let alike = examples.filter(|(example, _)| self.types.are_alike(example, fields));
         let scored = alike.map(|(example, form)| (common_names(example, fields), form));
-        let scored = scored.filter(|it| it.0 >= COMMON_NAMES_MIN);
-        scored.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cmp(&a.1)))?.1
+        if let Some((_, form)) = scored.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cmp(&a.1))) {
+            return form;
+        }
+        let is_append_with_other_entries = |form: &Form| {
+            let is_extended = |message| self.types.extends(message, form.request());
+            let mut elections = self.all.iter().filter(|it| it.phase == Phase::Prepare);
+            form.phase == Phase::Accept
+                && is_extended(fields)
+                && !self.all.iter().flat_map(Form::consents).any(is_extended)
+                && !elections.any(|it| is_extended(it.request()))
+        };
+        self.all
+            .iter()
+            .position(is_append_with_other_entries)
+            .filter(|_| self.is_log)
     }
 
     /// `has_report` says whether the reply is to a request for a promise, and seems to report a vote.
@@ -130,8 +177,11 @@ impl Forms {
                 Verdict::Refusal
             };
         }
-        let flags = Vec::from_iter(form.flags());
-        if flags.iter().any(|key| reply.number(key) != Some(1)) {
+        // A field that has 1 in the requests too may be a flag, or may repeat the request.
+        let is_flag = |key: &&str| form.examples.iter().any(|it| it.request.number(key) != Some(1));
+        let (flags, doubtful): (Vec<_>, Vec<_>) = form.ones().partition(is_flag);
+        let is_cleared = |key: &&str| reply.number(key) != Some(1);
+        if flags.iter().any(is_cleared) {
             return Verdict::Refusal;
         }
         let is_true =
@@ -144,7 +194,7 @@ impl Forms {
             } else {
                 Verdict::Refusal
             };
-        } else if has_flag {
+        } else if has_flag && (flags.is_empty() || !doubtful.iter().any(is_cleared)) {
             return Verdict::Consent;
         }
         // Without a flag, a node may refuse by replying with its own ballot, or with a flag that is usually zero.
@@ -158,7 +208,10 @@ impl Forms {
             number == 1 && !form.counters.contains(key) && form.consents().all(is_zero)
         };
         let known = BTreeSet::from_iter(form.consents().flat_map(Fields::names));
-        if has_other_ballot || !has_report && reply.numeric().any(is_raised) {
+        if has_other_ballot
+            || doubtful.iter().any(is_cleared)
+            || !has_report && reply.numeric().any(is_raised)
+        {
             Verdict::Unclear
         } else if has_further_words || !has_report && !reply.names().is_subset(&known) {
             Verdict::Extended
@@ -177,12 +230,11 @@ impl Form {
         self.examples.iter().filter_map(|it| it.reply.as_ref())
     }
 
-    /// The keys at which every consent has 1, for true.
-    fn flags(&self) -> impl Iterator<Item = &str> {
+    /// The keys at which every consent has 1, which may stand for true.
+    fn ones(&self) -> impl Iterator<Item = &str> {
         let numbers = self.consents().take(1).flat_map(Fields::numeric);
         numbers.map(|(key, _)| key).filter(|&key| {
             self.consents().all(|it| it.number(key) == Some(1))
-                && self.examples.iter().any(|it| it.request.number(key) != Some(1))
                 && !self.counters.contains(key)
                 && !self.echo_keys.iter().any(|it| it == key)
                 // The only node that has replied may have the number 1.
@@ -191,7 +243,7 @@ impl Form {
     }
 }
 
-pub(super) fn personal_keys(examples: &[Example]) -> BTreeSet<String> {
+fn personal_keys(examples: &[Example]) -> BTreeSet<String> {
     let mut keys = BTreeSet::new();
     for pair in examples.windows(2).filter(|it| it[0].to != it[1].to) {
         let (Some(first), Some(second)) = (&pair[0].reply, &pair[1].reply) else {

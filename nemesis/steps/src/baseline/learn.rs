@@ -3,57 +3,51 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::fields::{Fields, Token};
-use super::forms::{Example, Types, common_names, personal_keys};
+use super::fields::{Fields, Token, is_position};
+use super::forms::{Example, Types, common_names};
 use super::parts::{self, Pairing, Part};
 use crate::stepper::Options;
-use crate::trace::{Baseline, Call, Exchange, Outcome, Phase, Trace};
+use crate::trace::{Baseline, Call, Exchange, Outcome, Phase, Trace, Unexplained};
 
 /// The most examples of one type of request.
 const EXAMPLES_MAX: usize = 8;
 /// Requests with this share of common names, and with the same reply, have the same purpose.
 const SAME_PURPOSE_NAMES_MIN: f64 = 0.6;
 
-/// `None` unless one node has led the others through two phases.
-pub(crate) fn baseline(trace: &Trace, options: &Options) -> Option<Baseline> {
+/// Fails unless one node has led the others through two phases.
+pub(crate) fn baseline(trace: &Trace, options: &Options) -> Result<Baseline, Unexplained> {
     let parts = parts::split(trace);
     let is_success = |call: &&Call| call.is_ok() && options.is_update(call);
-    let call = trace.calls.iter().rfind(is_success)?;
+    let call = trace
+        .calls
+        .iter()
+        .rfind(is_success)
+        .ok_or(Unexplained::NoSuccess)?;
     let value = match &call.outcome {
         Outcome::Ok(result) if options.store.is_none() => result.as_i64(),
         _ => call.value(),
     };
     let value = value.filter(|&value| parts.iter().any(|it| it.carries(value)));
-    let during = Vec::from_iter(
-        parts
-            .iter()
-            .filter(|it| it.sent >= call.started && Some(it.sent) <= call.ended),
-    );
-    let carriers = during
-        .iter()
-        .filter(|it| value.is_none_or(|value| it.carries(value)));
+    // A leader may replicate a write after its response.
+    let carriers = parts.iter().filter(|it| {
+        it.sent >= call.started && value.map_or(Some(it.sent) <= call.ended, |value| it.carries(value))
+    });
     // A follower forwards a call to one node, which addresses several nodes.
-    let reach =
-        |node: usize| BTreeSet::from_iter(carriers.clone().filter(|it| it.from == node).map(|it| it.to));
-    let leader = match options.store {
-        None => {
-            carriers
-                .clone()
-                .find(|it| it.from == call.node || reach(it.from).len() > 1)?
-                .from
-        }
-        Some(_) => {
-            carriers
-                .clone()
-                .min_by_key(|it| Reverse(reach(it.from).len()))?
-                .from
-        }
+    let reach = |node: usize| {
+        let own = carriers.clone().filter(|it| it.from == node);
+        BTreeSet::from_iter(own.map(|it| it.to)).len()
     };
-    let round = Round::new(trace, &parts, leader);
-    match options.store {
-        None => round.decree(options, call, value?),
-        Some(_) => round.log(options, call, value),
-    }
+    let round = |first: &Part| Round::new(trace, &parts, first.from);
+    let baseline = if options.store.is_some() {
+        let first = carriers.clone().min_by_key(|it| Reverse(reach(it.from)));
+        first.and_then(|it| round(it).log(options, call, value))
+    } else {
+        let first = carriers
+            .clone()
+            .find(|it| it.from == call.node || reach(it.from) > 1);
+        first.and_then(|it| round(it).decree(options, call, value?))
+    };
+    baseline.ok_or(value.map_or(Unexplained::NoValue, |_| Unexplained::NoPhases))
 }
 
 /// A request of the leader, and the reply.
@@ -115,10 +109,7 @@ impl<'a> Round<'a> {
             request: it.request.fields.clone(),
             reply: it.reply.map(|reply| reply.fields.clone()),
         }));
-        let types = Types {
-            type_field: type_field(&pairs),
-            personal: personal_keys(&examples),
-        };
+        let types = Types::new(type_field(&pairs), &examples);
         Round {
             trace,
             parts,
@@ -177,7 +168,8 @@ impl<'a> Round<'a> {
                 let shares_ballot = |earlier: &&Pair<'_>| {
                     let is_ballot = |(key, number): (&str, i64)| {
                         let is_name = answered().any(|it| {
-                            let own = it.reply.and_then(|reply| reply.fields.number(key));
+                            let reply = it.reply.filter(|it| !is_position(key) || !it.carries(number));
+                            let own = reply.and_then(|reply| reply.fields.number(key));
                             own.is_some_and(|own| own - it.request.to as i64 == number - self.leader as i64)
                         });
                         let is_other = number == value || number.unsigned_abs() == self.trace.key;
@@ -199,6 +191,16 @@ impl<'a> Round<'a> {
         } else if self.parts.iter().any(asks_itself) || rivals.is_empty() && voters.len().is_multiple_of(2) {
             voters.insert(self.leader);
         }
+        // A request may go to all nodes, although only the acceptors answer it.
+        let is_deaf = |node: usize| {
+            let mut asked = prepares
+                .iter()
+                .chain(&accepts)
+                .filter(|it| it.request.to == node)
+                .peekable();
+            asked.peek().is_some() && asked.all(|it| it.request.arrived.is_some() && it.reply.is_none())
+        };
+        voters.retain(|&node| !is_deaf(node));
         let is_announcement =
             |it: &Part| it.sent > accept.sent && it.carries(value) && !self.are_alike(it, accept);
         let mut requests = self.pairs.iter().map(|it| it.request);
@@ -256,13 +258,15 @@ impl<'a> Round<'a> {
                 .zip(append.reply)
                 .is_some_and(|(a, b)| self.are_alike(a, b))
         };
+        let recurs = |request: &Part| later.iter().any(|it| self.are_alike(it.request, request));
         let is_append = |it: &Pair<'_>| {
             self.are_alike(it.request, append.request)
                 || has_append_reply(it)
-                    && common_names(&it.request.fields, &append.request.fields) >= SAME_PURPOSE_NAMES_MIN
+                    && (common_names(&it.request.fields, &append.request.fields) >= SAME_PURPOSE_NAMES_MIN
+                        || recurs(it.request)
+                            && self.types.extends(&append.request.fields, &it.request.fields))
         };
         let first_append = self.pairs.iter().find(|it| is_append(it))?.request.sent;
-        let recurs = |request: &Part| later.iter().any(|it| self.are_alike(it.request, request));
         let is_campaign = |it: &&Pair<'_>| {
             it.request.sent < first_append && it.reply.is_some() && !recurs(it.request) && !is_append(it)
         };
@@ -358,13 +362,15 @@ impl<'a> Round<'a> {
 /// The first field that has one number or identifier for each type of request, and another for its reply.
 fn type_field(pairs: &[Pair<'_>]) -> Option<String> {
     const TYPES_MAX: usize = 8;
+    const TYPE_NUMBER_MAX: i64 = 9;
     let answered = Vec::from_iter(pairs.iter().filter_map(|it| Some((it.request, it.reply?))));
-    let is_type = |key: &str| {
+    let is_type = |key: &str, default: Option<Token>| {
         let token = |fields: &'_ Fields| {
             fields
                 .get(key)
                 .filter(|it| matches!(it, Token::Number(_) | Token::Identifier(_)))
                 .cloned()
+                .or(default.clone())
         };
         let typed =
             Vec::from_iter(answered.iter().filter_map(|(request, reply)| {
@@ -380,7 +386,9 @@ fn type_field(pairs: &[Pair<'_>]) -> Option<String> {
                     .iter()
                     .any(|it| it.request.to != first.request.to && token(&it.request.fields) == own)
         });
+        let is_small = |it: &&Token| matches!(it, Token::Number(0..=TYPE_NUMBER_MAX));
         2 * typed.len() > answered.len()
+            && (default.is_none() || requests.union(&replies).all(is_small))
             && (2..=TYPES_MAX).contains(&requests.len())
             && replies.len() > 1
             && requests.is_disjoint(&replies)
@@ -393,8 +401,10 @@ fn type_field(pairs: &[Pair<'_>]) -> Option<String> {
             Some(Token::Word(_))
         )
     });
-    let field = fields
-        .iter()
-        .find(|it| !is_worded && !it.is_listed && is_type(&it.key))?;
+    // An encoder may omit the type with the number 0.
+    let field = [None, Some(Token::Number(0))].into_iter().find_map(|default| {
+        let mut unlisted = fields.iter().filter(|it| !is_worded && !it.is_listed);
+        unlisted.find(|it| is_type(&it.key, default.clone()))
+    })?;
     Some(field.key.clone())
 }

@@ -1,7 +1,9 @@
 //! The protocol's messages within the messages of a trace, and the requests that they may answer.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::ballots::Ballot;
-use super::fields::Fields;
+use super::fields::{Fields, Token};
 use crate::trace::{Fate, Message, Phase, Trace};
 
 /// A trace cuts longer texts.
@@ -42,6 +44,8 @@ pub(crate) struct Part {
     pub(crate) echo: Option<Ballot>,
     /// For a reply.
     pub(crate) verdict: Verdict,
+    /// Whether the part opens its TCP stream, and another type of part, no shorter, follows it in the same message.
+    pub(super) may_be_greeting: bool,
     /// Whether the trace lacks the end of the content.
     pub(super) is_cut: bool,
     pub(super) content: String,
@@ -58,6 +62,15 @@ impl Part {
     pub(crate) fn reports(&self, number: i64) -> bool {
         let count = |numbers: &[i64]| numbers.iter().filter(|&&it| it == number).count();
         count(self.numbers()) > self.echo.as_ref().map_or(0, |echo| count(&echo.0))
+    }
+
+    /// Whether two parts differ at most in their numbers. A ballot may have the name of its node.
+    pub(crate) fn has_words_of(&self, other: &Part) -> bool {
+        let [own, other] = [self, other].map(|part| {
+            let words = part.fields.all.iter();
+            BTreeSet::from_iter(words.filter(|it| !matches!(it.token, Token::Number(_))))
+        });
+        own == other
     }
 
     pub(crate) fn numbers(&self) -> &[i64] {
@@ -78,11 +91,25 @@ impl Part {
 
 pub(super) fn split(trace: &Trace) -> Vec<Part> {
     let mut parts: Vec<Part> = Vec::new();
+    let decoded = protobuf_texts(trace);
+    let mut streams = BTreeSet::new();
     for (index, message) in trace.messages.iter().enumerate() {
+        let text = message.text.as_ref().or(decoded.get(&index));
+        let opens_stream = message
+            .connection
+            .is_some_and(|it| streams.insert((it, message.from)));
+        let contents = contents(trace, message, text, opens_stream);
+        let has_greeting = match &contents[..] {
+            [(_, first), (_, second), ..] if opens_stream => {
+                let is_shorter = first.all.len() < second.all.len();
+                is_shorter || first.all.len() == second.all.len() && first.all.first() != second.all.first()
+            }
+            _ => false,
+        };
         let originals = message
             .copy_of
             .map(|it| parts.partition_point(|part| part.message < it));
-        for (position, (content, fields)) in contents(trace, message).into_iter().enumerate() {
+        for (position, (content, fields)) in contents.into_iter().enumerate() {
             parts.push(Part {
                 index: parts.len(),
                 message: index,
@@ -100,7 +127,8 @@ pub(super) fn split(trace: &Trace) -> Vec<Part> {
                 request: None,
                 echo: None,
                 verdict: Verdict::Unclear,
-                is_cut: match &message.text {
+                may_be_greeting: has_greeting && position == 0,
+                is_cut: match text {
                     Some(text) => text.len() >= TEXT_CHARS_MAX || text.contains('…'),
                     None => content.len() < 2 * message.bytes,
                 },
@@ -112,26 +140,71 @@ pub(super) fn split(trace: &Trace) -> Vec<Part> {
     parts
 }
 
-/// Each value is spelled as its number. A text is split if each of its lines is a whole message.
-fn contents(trace: &Trace, message: &Message) -> Vec<(String, Fields)> {
-    let mut text = match &message.text {
-        Some(text) => text.trim().to_owned(),
-        None => format!("0x{}", message.hex.as_deref().unwrap_or_default()),
+/// The texts of the whole binary messages, by their indexes. Empty unless they all are protobuf.
+fn protobuf_texts(trace: &Trace) -> BTreeMap<usize, String> {
+    let binary = trace.messages.iter().enumerate().filter_map(|(index, message)| {
+        let bytes = payload::from_hex(message.hex.as_ref()?);
+        (message.text.is_none() && bytes.len() == message.bytes).then_some((index, bytes))
+    });
+    let (indexes, bytes): (Vec<_>, Vec<_>) = binary.unzip();
+    let texts = payload::protobuf_texts(&bytes).unwrap_or_default();
+    indexes.into_iter().zip(texts).collect()
+}
+
+/// Each value is spelled as its number. A text is split if each of its lines is a whole message, or the greeting of a stream.
+fn contents(
+    trace: &Trace,
+    message: &Message,
+    text: Option<&String>,
+    opens_stream: bool,
+) -> Vec<(String, Fields)> {
+    let parse = |text: &str| (text.to_owned(), Fields::parse(text, &trace.nodes));
+    let Some(mut text) = text.map(|it| it.trim().to_owned()) else {
+        return vec![parse(&format!(
+            "0x{}",
+            message.hex.as_deref().unwrap_or_default()
+        ))];
     };
-    for (number, spelled) in trace.values.iter().filter(|_| message.text.is_some()) {
+    if message.hex.is_some() {
+        let strings = text
+            .split('"')
+            .map(|it| digits_in_bytes(it).unwrap_or_else(|| it.to_owned()));
+        text = Vec::from_iter(strings).join("\"");
+    }
+    for (number, spelled) in &trace.values {
         text = with_number(&text, spelled, *number);
     }
-    let parse = |text: &str| (text.to_owned(), Fields::parse(text, &trace.nodes));
     let joined = text.replace("}{", "}\n{");
     let lines = Vec::from_iter(joined.lines().map(parse));
     let is_whole = |(line, fields): &(String, Fields)| {
         fields.all.len() > 1 && line.matches(['{', '[']).count() == line.matches(['}', ']']).count()
     };
-    if lines.len() > 1 && lines.iter().all(is_whole) {
+    // A word on its own line may be the type of the next line, unless that line has a word too.
+    let has_word =
+        |(_, fields): &(String, Fields)| fields.all.iter().any(|it| matches!(it.token, Token::Word(_)));
+    let is_greeting = |first, second| opens_stream && (!has_word(first) || has_word(second));
+    if let [first, rest @ ..] = &lines[..]
+        && let Some(second) = rest.first()
+        && (is_whole(first) || is_greeting(first, second) && first.1.all.len() == 1)
+        && rest.iter().all(is_whole)
+    {
         lines
     } else {
         vec![parse(&text)]
     }
+}
+
+/// The decimal numbers within a byte array, such as the command of an entry. `None` unless the text is the hexadecimal groups of
+/// [`payload::spelled`].
+fn digits_in_bytes(text: &str) -> Option<String> {
+    let groups = Vec::from_iter(text.split(' ').map(|it| (it.len(), payload::from_hex(it))));
+    let (last, whole) = groups.split_last()?;
+    if whole.is_empty() || last.0 != 2 * last.1.len() || whole.iter().any(|it| (it.0, it.1.len()) != (8, 4)) {
+        return None;
+    }
+    let bytes = groups.into_iter().flat_map(|it| it.1);
+    let digits = bytes.map(|it| if it.is_ascii_digit() { char::from(it) } else { ' ' });
+    Some(Vec::from_iter(String::from_iter(digits).split_whitespace()).join(" "))
 }
 
 fn with_number(text: &str, spelled: &str, number: i64) -> String {
@@ -183,9 +256,14 @@ impl<'a> Pairing<'a> {
         // A vote may go to other nodes than the proposer.
         let handled_in = |step: usize| {
             let handled = inbox.iter().filter(|it| it.0.arrived == Some(step));
+            // A greeting that arrives with a request gets no reply, unless there are replies for both.
+            let replies = parts[parts.partition_point(|it| it.message < reply.message)..].iter();
+            let replies = replies.take_while(|it| it.message == reply.message);
+            let lacks_reply = replies.count() < handled.clone().count();
             let order = |&&(it, is_answered): &&(&Part, bool)| {
                 (
                     it.from != reply.to,
+                    it.may_be_greeting && lacks_reply,
                     if is_answered {
                         usize::MAX - it.index
                     } else {
@@ -226,5 +304,16 @@ impl<'a> Pairing<'a> {
         let entry = self.inboxes[node].iter_mut().find(|it| it.0 == request.index)?;
         entry.1 |= request.from == reply.to;
         Some(request.index)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_digits_of_a_byte_array_are_read_across_its_groups() {
+        assert_eq!(digits_in_bytes("00003130 31030031 3136").unwrap(), "101 116");
+        assert_eq!(digits_in_bytes("10000101 118"), None);
     }
 }

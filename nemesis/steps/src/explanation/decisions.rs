@@ -21,6 +21,11 @@ const EMPTY_READ: Rule = Rule {
     sentence: "A read may return no value only if a quorum has reported no vote since the read began, or under a lease that keeps rivals out.",
 };
 
+const EMPTY_READ_OR_LEASE: Rule = Rule {
+    code: "empty-read",
+    sentence: "Either the node reads without a quorum or a valid lease, or that acceptor has supported a rival during the lease.",
+};
+
 pub(super) fn check(round: &Conversation<'_>) -> Vec<Link> {
     let calls = round.trace.calls.iter();
     let links = calls.filter_map(|call| match &call.outcome {
@@ -171,5 +176,29 @@ fn empty_read(round: &Conversation<'_>, read: &Call) -> Option<Link> {
         words.value(value),
         words.step(earlier.ended?),
     );
-    is_short(round, Phase::Prepare, nodes.len()).then(|| words.link(EMPTY_READ, read.node, ended, facts))
+    if !is_short(round, Phase::Prepare, nodes.len()) {
+        return None;
+    }
+    // A node that asks nobody may hold a lease from any acceptor that has answered it before.
+    let is_alone = !round
+        .parts
+        .iter()
+        .any(|it| it.from == read.node && (read.started..=ended).contains(&it.sent));
+    let inbox = round.inbox(read.node, read.started);
+    let breach = round.consents().find(|it| {
+        let is_grant = |grant: &&Part| {
+            let is_answer = grant.request.is_some() || grant.phase.is_none_or(|it| it == Phase::Other);
+            is_answer && grant.from == it.reply.from && grant.index < it.reply.index
+        };
+        is_alone && it.request.from != read.node && it.reply.sent < ended && inbox.iter().any(is_grant)
+    });
+    let rule = breach.map_or(EMPTY_READ, |_| EMPTY_READ_OR_LEASE);
+    let link = words.link(rule, read.node, ended, facts);
+    Some(link.with_detail(breach.map(|it| {
+        let (acceptor, rival) = (words.node(it.reply.from), words.node(it.request.from));
+        let step = words.step(it.reply.sent);
+        words.detail(format!(
+            "{acceptor} has answered {node} before, and consents to {rival} in {step}."
+        ))
+    })))
 }

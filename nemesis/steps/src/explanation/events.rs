@@ -1,5 +1,6 @@
 //! The votes, elections and phases of a round, for its story.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::commitments::first_accepts;
@@ -21,17 +22,20 @@ pub(super) fn votes(round: &Conversation<'_>) -> Vec<Vote> {
             .parts
             .iter()
             .filter(|it| it.request == Some(request.index) && it.from == request.to);
-        let evidence = match replies.map(|it| it.verdict).max() {
-            None | Some(Verdict::Refusal) => continue,
-            Some(Verdict::Consent) => VoteEvidence::Consent,
-            Some(Verdict::Unclear | Verdict::Extended) => VoteEvidence::UnclearReply,
+        let Some(reply) = replies.min_by_key(|it| Reverse(it.verdict)) else {
+            continue;
         };
-        votes.extend(request.arrived.map(|step| Vote {
-            step,
+        let evidence = match reply.verdict {
+            Verdict::Refusal => continue,
+            Verdict::Consent => VoteEvidence::Consent,
+            Verdict::Unclear | Verdict::Extended => VoteEvidence::UnclearReply,
+        };
+        votes.push(Vote {
+            step: reply.sent,
             node: request.to,
             value: request.value,
             evidence,
-        }));
+        });
     }
     votes.retain(|it| it.step < round.trace.lead_up());
     votes.sort_by_key(|it| it.step);

@@ -1,20 +1,33 @@
 //! Stores the explanation in a trace, after the replays that test its restarts.
 
-use super::{events, explain, first_link};
+use super::{events, explain, first_link, stalls};
 use crate::baseline::Conversation;
 use crate::replay::replay_changed;
 use crate::step_file::StepFile;
 use crate::stepper::{Stepper, Stopped};
-use crate::trace::Trace;
+use crate::trace::{Baseline, Finding, Trace, Unexplained};
 
 /// The most restarts that get a replay.
 const EXPERIMENTS_MAX: usize = 3;
 
-/// Adds the votes, the elections and the explanation to a finding that has its [baseline](crate::observe_baseline). Only a
-/// suspected restart needs the stepper.
-pub fn examine(mut trace: Trace, stepper: &mut impl Stepper) -> Trace {
-    let Some(round) = Conversation::new(&trace) else {
+/// Adds the votes, the elections and the explanation to a finding, with the result of
+/// [`observe_baseline`](crate::observe_baseline). Only a suspected restart needs the stepper.
+pub fn examine(
+    mut trace: Trace,
+    baseline: Result<Baseline, Unexplained>,
+    stepper: &mut impl Stepper,
+) -> Trace {
+    trace.baseline = baseline.clone().ok();
+    if trace.finding() == Some(Finding::Stall) {
+        trace.explanation = stalls::fact(&trace);
         return trace;
+    }
+    let round = match baseline.and_then(|_| Conversation::new(&trace)) {
+        Ok(round) => round,
+        Err(reason) => {
+            trace.unexplained = Some(reason);
+            return trace;
+        }
     };
     let suspects = first_link(&round).map(|link| link.restarts).unwrap_or_default();
     if round.baseline.is_log {
@@ -29,6 +42,7 @@ pub fn examine(mut trace: Trace, stepper: &mut impl Stepper) -> Trace {
         }
     }
     trace.explanation = explain(&trace);
+    trace.unexplained = trace.explanation.is_none().then_some(Unexplained::NoBrokenRule);
     trace
 }
 

@@ -23,6 +23,11 @@ const WRONG_CHOICE: Rule = Rule {
     sentence: "A proposer must ask for the value of the highest vote among the acceptors that have promised.",
 };
 
+const CHOICE_OR_REPORT: Rule = Rule {
+    code: "wrong-choice-or-report",
+    sentence: "Either the proposer does not take the highest vote, or its own acceptor has lost or misreported its last vote.",
+};
+
 /// A promise that a proposer has heard, or its own.
 struct Promise<'a> {
     node: usize,
@@ -69,7 +74,11 @@ fn second_value(round: &Conversation<'_>, accept: &Part, ballot: &Ballot) -> Opt
             .requests(Phase::Prepare)
             .find(|it| it.0.from == node && it.1 == ballot)
     };
-    let is_anonymous = prepare(earlier.from)?.0.numbers() == prepare(accept.from)?.0.numbers();
+    let (first, second) = (prepare(earlier.from)?.0, prepare(accept.from)?.0);
+    if !first.has_words_of(second) {
+        return None;
+    }
+    let is_anonymous = first.numbers() == second.numbers();
     let step = if is_anonymous {
         accept.sent
     } else {
@@ -221,18 +230,43 @@ fn choice(
             "{proposer} {}, and yet {asks}, with itself in its quorum of promises.",
             vote.describe(round, &words)
         );
-        let link = words.link(WRONG_CHOICE, accept.from, accept.sent, facts);
+        let link = words.link(CHOICE_OR_REPORT, accept.from, accept.sent, facts);
         return Some(link.remembering(round.trace, last_shown(round, vote, accept)..=accept.sent));
     };
     let reported = vote.request.value.filter(|&it| reply.reports(it))?;
-    let facts = format!(
-        "{proposer} hears in {} that {} has voted for {} with {}, the highest vote among its promises, and yet {asks}.",
+    let hears = format!(
+        "{proposer} hears in {} that {} has voted for {} with {}",
         words.step(reply.arrived?),
         words.node(highest.node),
         words.value(reported),
         words.ballot(vote.ballot),
     );
-    Some(words.link(WRONG_CHOICE, accept.from, accept.sent, facts))
+    let Some(step) = unseen_vote(round, accept) else {
+        let facts = format!("{hears}, the highest vote among its promises, and yet {asks}.");
+        return Some(words.link(WRONG_CHOICE, accept.from, accept.sent, facts));
+    };
+    let facts = format!(
+        "{hears}, and yet {asks}. Its own acceptor may have voted for {} in {}, and reports without a message.",
+        words.value(value),
+        words.step(step),
+    );
+    let link = words.link(CHOICE_OR_REPORT, accept.from, accept.sent, facts);
+    Some(link.remembering(round.trace, step..=accept.sent))
+}
+
+/// The last step in which a proposer's own acceptor may have voted for the value of a request, with another ballot.
+fn unseen_vote(round: &Conversation<'_>, accept: &Part) -> Option<usize> {
+    let node = Some(accept.from).filter(|&it| round.votes_unseen(it))?;
+    let others = round.requests(Phase::Accept).map(|it| it.0);
+    let others = others.filter(|it| it.value == accept.value && it.ballot != accept.ballot);
+    let steps = others.filter_map(|it| {
+        if it.from == node {
+            Some(it.sent)
+        } else {
+            it.arrived.filter(|_| it.to == node && !is_refused(round, it))
+        }
+    });
+    steps.filter(|&step| step <= accept.sent).max()
 }
 
 /// The last step before a message in which a node has shown that it knows the value of its vote.
@@ -269,6 +303,29 @@ fn wrong_report(round: &Conversation<'_>, promise: &Promise<'_>, chosen: i64) ->
     }
     let words = Wording::new(round);
     let (node, step) = (words.node(promise.node), words.step(reply.sent));
+    // A crash between two writes can leave the ballot of one request with the value of another.
+    let received = round.requests(Phase::Accept).map(|it| it.0).filter(|it| {
+        it.from == promise.node && it.sent < reply.sent
+            || it.to == promise.node && it.has_arrived_by(reply.sent)
+    });
+    if !received.clone().any(|it| has_value(it) && has_ballot(it))
+        && let Some(of_value) = received
+            .clone()
+            .rfind(|it| it.value == Some(chosen) && has_value(it))
+        && let Some(of_ballot) = received
+            .clone()
+            .rfind(|it| has_ballot(it) && it.ballot > Some(Ballot(vec![0])))
+    {
+        let facts = format!(
+            "{node} reports {} with {} in its promise of {step}, although the request with that ballot, of {}, is for {}.",
+            words.value(chosen),
+            words.ballot(of_ballot.ballot.as_ref()?),
+            words.step(of_ballot.sent),
+            words.value(of_ballot.value?),
+        );
+        let link = words.link(WRONG_REPORT, promise.node, reply.sent, facts);
+        return Some(link.remembering(round.trace, of_value.sent.max(of_ballot.sent)..=reply.sent));
+    }
     let Some(vote) = promise.vote else {
         let is_invented = reply.reports(chosen)
             && !round.request_of(reply)?.carries(chosen)

@@ -98,16 +98,16 @@ fn unconfirmed(
         words.value(write.value),
         words.step(write.proof.ended?),
     );
-    let rule = if round.baseline.has_local_reads && own.is_some() {
-        LEASE
-    } else {
-        UNCONFIRMED
-    };
-    Some(
-        words
-            .link(rule, node, ended, facts)
-            .with_detail(miscount(round, node, ended, is_fresh)),
-    )
+    let has_lease = round.baseline.has_local_reads && own.is_some();
+    let link = words.link(if has_lease { LEASE } else { UNCONFIRMED }, node, ended, facts);
+    let vote = rival.votes(round).into_iter().find(|_| has_lease).map(|it| {
+        let (voter, step) = (words.node(it.reply.from), words.step(it.reply.sent));
+        words.detail(format!(
+            "{voter} votes for {} in {step}.",
+            words.node(rival.leader)
+        ))
+    });
+    Some(link.with_detail(vote.or_else(|| miscount(round, node, ended, is_fresh))))
 }
 
 fn unapplied(round: &Conversation<'_>, own: &Leadership<'_>, write: &Write<'_>, read: &Call) -> Option<Link> {

@@ -3,3 +3,4 @@
 mod decrees;
 mod logs;
 mod notation;
+mod stalls;

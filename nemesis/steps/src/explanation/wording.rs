@@ -46,9 +46,14 @@ impl Link {
     pub(super) fn explanation(mut self, trace: &Trace) -> Explanation {
         if let Some(&step) = self.restarts.iter().find(|it| trace.needed_restarts.contains(it)) {
             let (node, number) = (&trace.nodes[self.node], step + 1);
-            let sentence = format!(
-                "{node} restarts in between, in step {number}, and a replay without that restart passes."
-            );
+            let sentence = match trace.lost_changes(step) {
+                Some(changes) => format!(
+                    "A power failure in between, in step {number}, costs {node} {changes}, and a replay without it passes."
+                ),
+                None => format!(
+                    "{node} restarts in between, in step {number}, and a replay without that restart passes."
+                ),
+            };
             self.detail = Some(Detail(sentence, BTreeSet::from([step])));
         }
         let mut sentences = vec![self.facts];

@@ -70,6 +70,14 @@ fn returned(call: &Call) -> Option<&Value> {
     }
 }
 
+/// Whether the result of a read is a value, or a list of appended values with it.
+fn has_value(result: &Value, value: i64) -> bool {
+    *result == value
+        || result
+            .as_array()
+            .is_some_and(|items| items.contains(&value.into()))
+}
+
 /// The writes that messages show, and that cannot be confused, in the order of their calls.
 pub(super) fn all<'a>(round: &'a Conversation<'_>, leaderships: &[Leadership<'a>]) -> Vec<Write<'a>> {
     let calls = &round.trace.calls;
@@ -106,7 +114,7 @@ pub(super) fn all<'a>(round: &'a Conversation<'_>, leaderships: &[Leadership<'a>
             it.key == call.key
                 && it.ended >= Some(call.started)
                 && (it.is_ok() && it.has_request_of(call) && call.value().is_some()
-                    || returned(it) == Some(&value.into()))
+                    || returned(it).is_some_and(|result| has_value(result, value)))
         };
         let proof = calls.iter().filter(shows).min_by_key(|it| it.ended)?;
         let first = round
@@ -170,6 +178,7 @@ impl Write<'_> {
         let is_older = |result: &Value| {
             let mut earlier = writes.iter().take_while(|it| !std::ptr::eq(it.call, self.call));
             result.is_null()
+                || result.is_array() && !has_value(result, self.value)
                 || earlier
                     .any(|it| it.call.key == read.key && result.as_i64() == Some(it.value) && precedes(it))
         };
@@ -290,6 +299,11 @@ fn few_copies(round: &Conversation<'_>, leaderships: &[Leadership<'_>], write: &
 
 fn false_failure(round: &Conversation<'_>, write: &Write<'_>) -> Option<Link> {
     let (call, request) = (write.call, write.first_request?);
+    // A write rightly fails once its entry is overwritten, and a retry may then succeed.
+    let may_write = |it: &Call| it.has_request_of(call) && it.outcome != Outcome::Fail;
+    if round.trace.calls.iter().any(may_write) {
+        return None;
+    }
     let ended = call
         .ended
         .filter(|&it| call.outcome == Outcome::Fail && request.sent <= it && call.value().is_some())?;

@@ -16,7 +16,7 @@ pub struct Baseline {
     pub quorums: [usize; 2],
     /// The value that the round has proposed or written. `None` if the messages do not show values.
     pub value: Option<i64>,
-    /// Whether a leader has answered a read without any message, as the holder of a lease does.
+    /// Whether a leader has answered a read without any message, but not after a long pause, as the holder of a lease does.
     pub has_local_reads: bool,
     /// The field with the type of a message, if the type is no word.
     pub type_field: Option<String>,
@@ -68,16 +68,49 @@ pub struct Election {
     pub voters: Vec<usize>,
 }
 
-/// The first step of a finding that breaks a rule of Paxos or Raft.
+/// The first step of a finding that breaks a rule of Paxos or Raft. For a stall, one fact that accuses no node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "StepExplanation")]
 pub struct Explanation {
-    /// The code of the broken rule, such as `broken-promise`.
+    /// The code of the broken rule, such as `broken-promise`. For a stall, a code that begins with `stall-`.
     pub rule: String,
     /// At most three sentences: the observed facts, and then the rule. They count steps from 1.
     pub text: String,
-    /// The node that breaks the rule.
+    /// The node that breaks the rule, or the subject of the fact.
     pub node: usize,
     /// The indexes of the steps that the text cites, in ascending order.
     pub steps: Vec<usize>,
+}
+
+/// Why a violation or a crash has no explanation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, thiserror::Error)]
+#[serde(rename_all = "kebab-case")]
+pub enum Unexplained {
+    /// The finding has no messages.
+    #[error("the nodes exchange no messages in these steps")]
+    NoMessages,
+    /// The run leaves its nodes running.
+    #[error("a round without faults would replace the data that --leave-db-running keeps")]
+    KeepsData,
+    /// The round without faults was stopped.
+    #[error("the round without faults, which shows the protocol, was cut short")]
+    Interrupted,
+    /// No update has succeeded in that round.
+    #[error("no update succeeded in a round without faults")]
+    NoSuccess,
+    /// No message of that round shows its value.
+    #[error("the value of an update was not recognised in any message")]
+    NoValue,
+    /// That round is unlike Paxos and Raft.
+    #[error("the two phases of a Paxos or a Raft were not recognised in a round without faults")]
+    NoPhases,
+    /// The requests of the two phases share no number.
+    #[error("no ballot or term was recognised in the messages")]
+    NoBallot,
+    /// The trace has too many messages, or lacks some.
+    #[error("the round has too many messages")]
+    TooLong,
+    /// The messages were read, but no rule is certain.
+    #[error("the protocol was recognised, but no message certainly breaks one of its rules")]
+    NoBrokenRule,
 }

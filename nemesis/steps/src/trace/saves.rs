@@ -1,5 +1,6 @@
 //! The syncs and changes of files that a round holds, and their description for people.
 
+use history::text::listed;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +84,17 @@ pub struct HeldCall {
     pub call: FileCall,
     /// The node's last change of a file before the call, in the same step.
     pub previous: Option<FileCall>,
+}
+
+/// The files whose changes a power failure has undone. The names come from the tested system: escape them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Unsynced {
+    /// Index of the step with the power failure.
+    pub step: usize,
+    /// The files that have lost writes or truncations.
+    pub contents: Vec<String>,
+    /// The files whose creation, rename or removal was undone, because their directory was not synced.
+    pub entries: Vec<String>,
 }
 
 impl FileAction {
@@ -209,6 +221,25 @@ impl Hold {
 }
 
 impl Trace {
+    /// What the power failure of a step has undone: `the unsynced writes to wal`.
+    pub fn lost_changes(&self, step: usize) -> Option<String> {
+        const NAMES_MAX: usize = 3;
+        let lost = self.unsynced.iter().find(|it| it.step == step)?;
+        let kinds = [
+            ("writes to", &lost.contents),
+            ("directory entry of", &lost.entries),
+        ];
+        let phrases = kinds
+            .into_iter()
+            .filter(|it| !it.1.is_empty())
+            .map(|(kind, files)| {
+                let mut names = Vec::from_iter(files.iter().take(NAMES_MAX).cloned());
+                names.extend((files.len() > NAMES_MAX).then(|| "others".to_owned()));
+                format!("the unsynced {kind} {}", listed(&names, "and"))
+            });
+        phrases.reduce(|first, second| format!("{first}, and {second}"))
+    }
+
     /// The hold of a node that has not ended. A node has at most one.
     pub fn open_hold(&self, node: usize) -> Option<&Hold> {
         self.holds.iter().find(|it| it.node == node && it.ended.is_none())

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// A request for a vote that has reached an acceptor, and that the acceptor has not visibly refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Vote {
-    /// Index of the step in which the acceptor got the request.
+    /// Index of the step in which the acceptor replied, or else got the request.
     pub step: usize,
     /// The acceptor.
     pub node: usize,

@@ -13,7 +13,7 @@ const ROUNDS: usize = 8;
 /// The explanations of the first rounds of a search, as if each had ended in a crash.
 fn accusations<R: Replica>(setup: Setup) -> Vec<String> {
     let mut cluster = Cluster::<R>::new(setup, 1, i64::MAX);
-    let baseline = observe_baseline(&Trace::default(), &mut cluster).unwrap();
+    let baseline = observe_baseline(&Trace::default(), &mut cluster).ok();
     assert!(baseline.is_some(), "{} is not recognised", setup.name);
     let mut search = Search::new(run::options(setup), 1);
     search.end_liveness_checks();
@@ -57,6 +57,16 @@ fn no_step_of_a_correct_log_is_accused() {
     assert!(accusations.is_empty(), "{accusations:#?}");
 }
 
+#[test]
+fn local_reads_count_as_a_lease_only_if_they_end() {
+    let has_lease = |variant| {
+        let mut cluster = Cluster::<Raft>::new(STYLES[0].with(variant), 1, i64::MAX);
+        let baseline = observe_baseline(&Trace::default(), &mut cluster);
+        baseline.unwrap().has_local_reads
+    };
+    assert!(has_lease("lease") && !has_lease("local-reads"));
+}
+
 /// The rule of the shrunk finding, and whether a restart gets the blame.
 fn explained(setup: Setup) -> (String, bool) {
     let mut cluster = Cluster::<Raft>::new(setup, 1, i64::MAX);
@@ -65,9 +75,9 @@ fn explained(setup: Setup) -> (String, bool) {
     let is_found = |_| search.run_round(&mut cluster).is_ok() && cluster.trace().is_violation;
     assert!((0..200).any(is_found), "{} is not found", setup.bug);
     cluster.is_repeating = true;
-    let mut trace = steps::shrink(&cluster.trace().clone(), &mut cluster);
-    trace.baseline = observe_baseline(&trace, &mut cluster).unwrap();
-    let explanation = examine(trace, &mut cluster).explanation.unwrap();
+    let trace = steps::shrink(&cluster.trace().clone(), &mut cluster);
+    let baseline = observe_baseline(&trace, &mut cluster);
+    let explanation = examine(trace, baseline, &mut cluster).explanation.unwrap();
     (explanation.rule, explanation.text.contains("restart"))
 }
 

@@ -4,7 +4,7 @@ use steps::{Search, StepFile, Stepper, Trace, examine, explain, observe_baseline
 
 use crate::cluster::Cluster;
 use crate::reading;
-use crate::style::{Bug, STYLES};
+use crate::style::{Bug, Gathering, STYLES, Style};
 
 const ROUNDS: usize = 8;
 
@@ -14,7 +14,7 @@ fn no_step_of_a_correct_decree_is_accused() {
     let styles = Vec::from_iter(STYLES.into_iter().chain(reading::styles().step_by(7)));
     for &style in &styles {
         let mut cluster = Cluster::new(style, None, 1);
-        let baseline = observe_baseline(&Trace::default(), &mut cluster).unwrap();
+        let baseline = observe_baseline(&Trace::default(), &mut cluster).ok();
         recognised += usize::from(baseline.is_some());
         let mut search = Search::new(cluster.search_options(false), 1);
         search.end_liveness_checks();
@@ -36,6 +36,21 @@ fn no_step_of_a_correct_decree_is_accused() {
     );
 }
 
+#[test]
+fn a_stall_gets_its_fact() {
+    let mut search = Search::new(Cluster::new(STYLES[1], None, 1).search_options(false), 1);
+    let unanimous = Style {
+        gathering: Gathering::Unanimous,
+        ..STYLES[1]
+    };
+    let mut cluster = Cluster::new(unanimous, None, 1);
+    (0..3).for_each(|_| search.run_round(&mut cluster).unwrap());
+    let trace = cluster.trace().clone();
+    let baseline = observe_baseline(&trace, &mut cluster);
+    let text = examine(trace, baseline, &mut cluster).explanation.unwrap().text;
+    assert!(text.ends_with("a majority, and never asks for votes."), "{text}");
+}
+
 /// Acceptor n1 promises 15 to n4, restarts, and votes for the lower ballot of n3.
 fn explained(bug: Bug) -> String {
     let deliver = |step: &str| {
@@ -53,10 +68,10 @@ fn explained(bug: Bug) -> String {
     let file = StepFile::from_json(&format!(r#"{{"steps": [{}]}}"#, lines.join(","))).unwrap();
     let mut cluster = Cluster::new(STYLES[1], Some(bug), 1);
     replay(&file, &mut cluster).unwrap();
-    let mut trace = cluster.trace().clone();
+    let trace = cluster.trace().clone();
     assert!(trace.is_violation);
-    trace.baseline = observe_baseline(&trace, &mut cluster).unwrap();
-    examine(trace, &mut cluster).explanation.unwrap().text
+    let baseline = observe_baseline(&trace, &mut cluster);
+    examine(trace, baseline, &mut cluster).explanation.unwrap().text
 }
 
 #[test]

@@ -28,6 +28,9 @@ pub struct SteppedView {
     pub slices: Vec<String>,
     /// The sentences about the step that broke the protocol.
     pub explanation: Option<String>,
+    pub unexplained: Option<String>,
+    /// Whether the explanation cites steps. The fact about a stall cites none.
+    pub has_red_bars: bool,
     /// The main events. Empty for a short round of a Paxos.
     pub outline: Vec<Vec<StyledSpan>>,
     pub notes: Vec<String>,
@@ -66,6 +69,12 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
             format!("harness replay {}", visible(&run.id, 60))
         }),
         explanation: story.explanation(),
+        unexplained: story.unexplained(),
+        has_red_bars: story
+            .trace
+            .explanation
+            .as_ref()
+            .is_some_and(|it| !it.steps.is_empty()),
         lane_names: draw::lane_names(&diagram),
         slices: draw::slices(&diagram, &story),
         outline: styled_lines(&outline),

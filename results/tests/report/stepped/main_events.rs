@@ -74,6 +74,17 @@ fn every_document_has_the_explanation_before_the_steps_and_the_same_verdict() {
 }
 
 #[test]
+fn a_finding_without_an_explanation_says_why_and_has_no_red_arrow() {
+    let mut trace = Round::decided_twice(Wire::Text);
+    let red_arrows = |page: &str| page.matches("step-arrow late").count();
+    assert!(red_arrows(&documents(&trace).page) > 0);
+    trace.unexplained = Some(steps::Unexplained::NoBallot);
+    let shown = documents(&trace);
+    assert!(shown.page.contains("no ballot or term") && shown.block.contains("no ballot or term"));
+    assert_eq!(red_arrows(&shown.page), 0);
+}
+
+#[test]
 fn a_stored_explanation_is_not_trusted() {
     let trace = |text: &str, step| explained(Round::decided_twice(Wire::Text), text, &[step]);
     let hostile = documents(&trace(HOSTILE, 0));

@@ -40,8 +40,21 @@ impl ClusterStepper<'_> {
         }
     }
 
+    /// Stops a node, and records the files whose changes it loses.
+    pub(super) fn crash(&mut self, node: usize, kind: Crash) -> Stepped {
+        let lost = self.nodes.crash(node, kind)?;
+        if lost.anything() {
+            self.trace.unsynced.push(steps::Unsynced {
+                step: self.trace.steps.len(),
+                contents: Vec::from_iter(lost.contents),
+                entries: Vec::from_iter(lost.entries),
+            });
+        }
+        Ok(())
+    }
+
     pub(super) fn crash_and_restart(&mut self, node: usize, kind: Crash) -> Stepped {
-        self.nodes.crash(node, kind)?;
+        self.crash(node, kind)?;
         let restarted = self.restart(node);
         let Some(hold) = self.open_hold(node).map(|it| &mut self.trace.holds[it]) else {
             return restarted;

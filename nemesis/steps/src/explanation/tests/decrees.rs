@@ -1,6 +1,8 @@
 //! The rules for a decree. No word of these messages says what it means.
 
 use super::notation::System;
+use crate::baseline::Conversation;
+use crate::trace::{Unexplained, Unsynced};
 
 const CALM: &str = "
     n3 proposes 187 | n1,n2 1a 13
@@ -14,7 +16,7 @@ const CHOSEN: &str = "
     n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
     n1>n2 2a << 2b 11 | = 106";
 
-fn paxos() -> System {
+pub(super) fn paxos() -> System {
     System::new(3, CALM)
 }
 
@@ -52,7 +54,7 @@ fn a_ballot_may_be_a_structure() {
          n3>n2 1a < 1b 13 0 0
          n1>n2 2a < «2b¦ZZ» 11";
     for (fields, facts) in [
-        (r#""node":N,"round":1"#, "n2 promises ballot (1,3) in step 5"),
+        (r#""node":N,"round":1"#, "n2 promises ballot (3,1) in step 5"),
         (
             r#""round":1,"node":"nN","start":1"#,
             "n2 promises ballot (1,n3) in step 5",
@@ -62,6 +64,110 @@ fn a_ballot_may_be_a_structure() {
         let spelled = |text: &str| text.replace("11", &ballot("1")).replace("13", &ballot("3"));
         System::new(3, &spelled(CALM)).check("broken-promise", facts, &spelled(round));
     }
+}
+
+#[test]
+fn a_broken_promise_is_found_in_each_style_of_message() {
+    let round = "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a 11 << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a 13 < 1b 13 0 0
+         n1>n2 2a 11 106 < «2b 11¦ZZ 13»";
+    let calm = "n3 proposes 187 | n1,n2 1a 13
+         n3>n1 1a 13 << 1b 13 0 0 | n1,n2 2a 13 187
+         n3>n2 1a 13 << 1b 13 0 0
+         n3>n1 2a 13 187 << 2b 13 | = 187";
+    let styles = [
+        // A reply begins with its sender.
+        "n1 1a 13 << 1b,n1 1a 13 << 1b 1,n2 1a 13 << 1b,n2 1a 13 << 1b 2,1b 11,1b 2 11, < 1b, < 1b 2",
+        // A greeting shares its segment with the first request.
+        "1a 11,HI 1¶1a 11,1a 13,HI 3¶1a 13",
+        "1a 11,HI¶1a 11,1a 13,HI¶1a 13",
+        // Protobuf without the fields that are 0, among them the type of the first request.
+        "1a 11,0x100b,1a 13,0x100d,1b 11 0 0,0x0801100b,1b 13 0 0,0x0801100d,2a 11 106,0x0802100b186a,\
+         2a 13 187,0x0802100d18bb01,2b 11,0x0803100b,2b 13,0x0803100d,ZZ 13,0x0804100d",
+    ];
+    for style in styles {
+        let changes = Vec::from_iter(style.split(','));
+        let spelled = |text: &str| {
+            changes
+                .chunks(2)
+                .fold(text.to_owned(), |text, it| text.replace(it[0], it[1]))
+        };
+        let facts = "n2 promises ballot 13 in step 5, and yet votes for 106 with ballot 11 in step 6.";
+        System::new(3, &spelled(calm)).check("broken-promise", facts, &spelled(round));
+    }
+}
+
+#[test]
+fn a_node_that_ignores_all_requests_is_no_voter() {
+    let with_learner = System::new(
+        4,
+        &format!("{}\n n3>n4 1a\n n3>n4 2a", CALM.replace("n1,n2 ", "n1,n2,n4 ")),
+    );
+    let trace = with_learner.trace(&CHOSEN.replace("n2,n3 ", "n2,n3,n4 "));
+    assert_eq!(Conversation::new(&trace).unwrap().voters, [0, 1, 2].into());
+}
+
+#[test]
+fn a_late_reply_is_the_step_of_its_vote() {
+    let trace = paxos().trace(&CHOSEN.replace("2a << 2b 11 | = 106", "2a\n n2 waits | n1 2b 11"));
+    let votes = super::super::events::votes(&Conversation::new(&trace).unwrap());
+    assert_eq!(votes.last().map(|it| (it.node, it.step)), Some((1, 4)));
+}
+
+#[test]
+fn a_proposers_own_acceptor_is_a_second_candidate() {
+    paxos().check(
+        "wrong-choice-or-report",
+        "n1 hears in step 11 that n2 has voted for 107 with ballot 13, and yet asks for votes for 106 in step 11. \
+         Its own acceptor may have voted for 106 in step 3",
+        "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a << 1b 13 0 0 | n1,n2 2a 13 107
+         n3>n2 2a << 2b 13
+         n1 waits | n2,n3 1a 21
+         n1>n2 1a << 1b 21 13 107 | n2,n3 2a 21 «106¦107»",
+    );
+}
+
+#[test]
+fn a_torn_save_is_blamed_on_the_acceptor_and_a_power_failure_names_its_file() {
+    let round = "n1 proposes 106 | n2,n3 1a 11
+         n1>n2 1a << 1b 11 0 0 | n2,n3 2a 11 106
+         n3 proposes 107 | n1,n2 1a 13
+         n3>n2 1a << 1b 13 0 0 | n1,n2 2a 13 107
+         n3>n1 2a << 2b 13
+         n1>n2 2a
+         n3>n2 2a
+         n2 restarts
+         n1 waits | n2,n3 1a 21
+         n1>n2 1a << 1b 21 13 «106 | n2,n3 2a 21 106¦107 | n2,n3 2a 21 107»";
+    let facts = "n2 reports 106 with ballot 13 in its promise of step 13, although the request with that ballot, of step 6, is for 107.";
+    paxos().check("wrong-report", facts, round);
+    let mut trace = paxos().trace(round.replace('«', "").split('¦').next().unwrap());
+    trace.needed_restarts.push(10);
+    trace.unsynced.push(Unsynced {
+        step: 10,
+        contents: vec!["value".to_owned()],
+        entries: Vec::new(),
+    });
+    let text = crate::explain(&trace).unwrap().text;
+    assert!(
+        text.contains("in step 11, costs n2 the unsynced writes to value"),
+        "{text}"
+    );
+}
+
+#[test]
+fn the_acceptor_of_a_possible_lease_is_a_second_candidate() {
+    paxos().check(
+        "empty-read",
+        "n3 answers the read in step 9 with no value, when only n3 can have reported to it since the read began, although n1 \
+         has returned 106 in step 8. n2 has answered n3 before, and consents to n1 in step 5. Either",
+        &format!("n3 waits | n2 LEASE\n n3>n2 LEASE << GRANT{CHOSEN}\n n3 reads | = «null¦106»"),
+    );
 }
 
 #[test]
@@ -89,6 +195,17 @@ fn one_ballot_of_two_proposers_is_named() {
          n3>n2 1a < «1b 10 0 0¦ZZ 10»
          n1>n2 2a < 2b 10",
     );
+}
+
+#[test]
+fn neither_a_value_nor_a_round_without_its_name_is_a_ballot() {
+    let calm = CALM.replace("1a 13", "1a 13 187").replace("1b 13 0 0", "1b 187");
+    let round = "n1 proposes 106 | n2,n3 1a 13 106 [A]
+         n1>n2 1a << 1b 106 | n2,n3 2a 13 106
+         n3 proposes 107 | n1,n2 1a 13 107 [«A¦C»]
+         n3>n2 1a << 1b 107 | n1,n2 2a 13 107";
+    let facts = "n1 asks for votes for 106 with ballot 13 in step 3, and n3 for 107 with the same";
+    System::new(3, &calm).check("two-values-in-one-ballot", facts, round);
 }
 
 #[test]
@@ -208,6 +325,6 @@ fn an_empty_read_needs_a_quorum() {
 #[test]
 fn a_protocol_with_one_phase_is_not_recognised() {
     let broadcast = System::new(3, "n3 proposes 187 | n1,n2 SET 187\n n3>n1 SET << DONE | = 187");
-    assert_eq!(broadcast.baseline, None);
+    assert_eq!(broadcast.baseline, Err(Unexplained::NoPhases));
     assert_eq!(crate::explain(&broadcast.trace("n1 proposes 106 | = 106")), None);
 }

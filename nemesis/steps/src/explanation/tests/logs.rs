@@ -211,6 +211,76 @@ fn a_write_in_the_log_must_not_fail() {
 }
 
 #[test]
+fn a_failed_write_may_succeed_when_it_is_retried() {
+    let mut trace = raft().trace(&format!(
+        "{ELECTED}
+         n1 writes 106 | n2,n3 Append term=1 entries=[106]
+         n1 waits | = fail
+         {WRITTEN}"
+    ));
+    trace.calls[1].attempt = crate::Attempt::Retry;
+    assert_eq!(crate::explain(&trace), None);
+}
+
+#[test]
+fn an_append_is_known_without_its_zero_fields_and_with_any_entries() {
+    let full = CALM.replace(']', "] prev=4 prev_term=1 commit=3 first=2 size=5");
+    let round = format!("{ELECTED}{WRITTEN}{REPLACED}\n n3 reads | = «null¦106»");
+    for (calm, round) in [
+        (&full[..], &round),
+        (CALM, &round.replace("[106]", "[106] GET SET")),
+    ] {
+        System::new(3, calm).check(
+            "vote-for-stale-log",
+            "n2 stores the acknowledged write of 106 in step 5",
+            round,
+        );
+    }
+}
+
+#[test]
+fn a_flag_is_told_from_the_first_term_by_the_finding() {
+    // A reply has its flag, and then its term. The request has 1 at both positions.
+    let spelled = |text: &str| {
+        let text = text
+            .replace("Voted term=1 ok=true", "Voted 1 1")
+            .replace("Vote term=1", "Vote 1 1");
+        text.replace("Vote term=", "Vote ").replace("term=", "")
+    };
+    System::new(3, &spelled(CALM)).check(
+        "older-term",
+        "n2 votes for n3 in term 2 in step 5",
+        &spelled(&format!(
+            "{ELECTED}
+             n3 waits | n1,n2 Vote term=2 1
+             n3>n2 Vote < Voted «1¦0» 2
+             n1>n2 Append < Appended 1 ok=true"
+        )),
+    );
+}
+
+#[test]
+fn a_leader_may_be_seen_to_replicate_only_after_its_response() {
+    let early = CALM
+        .replace(" | = 107", "")
+        .replace("n3 writes 107", "n3 writes 107 | = 107\n n3 waits");
+    System::new(3, &early).check(
+        "commit-without-majority",
+        "n1 acknowledges the write of 106 in step 4, when only n1 can have stored it",
+        &format!("{ELECTED}\n «n1 writes 106 | = 106¦{WRITTEN}»"),
+    );
+}
+
+#[test]
+fn a_read_of_a_list_can_miss_an_append() {
+    raft().check(
+        "vote-for-stale-log",
+        "n2 stores the acknowledged write of 106 in step 5",
+        &format!("{ELECTED}{WRITTEN}{REPLACED}\n n3 reads | = [«¦106,»107]"),
+    );
+}
+
+#[test]
 fn a_deposed_leader_must_not_read_alone() {
     let round = format!(
         "{ELECTED}{REPLACED}
@@ -224,7 +294,7 @@ fn a_deposed_leader_must_not_read_alone() {
     let with_lease = System::new(3, &format!("{CALM}\n n3 reads | = 107"));
     with_lease.check(
         "unconfirmed-read",
-        &format!("{facts} Either the node reads without a valid lease"),
+        &format!("{facts} n2 votes for n3 in step 5. Either the node reads without a valid lease"),
         &round,
     );
 }

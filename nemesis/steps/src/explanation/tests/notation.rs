@@ -8,13 +8,13 @@
 //! | `n1>n2 START < TEXT` | the receiver replies | | |
 //! | `n1>n2 START << TEXT` | that reply arrives too, in a second step | | |
 //!
-//! `«A¦B»` is A in the faulty round, and B in the similar round.
+//! In a text, `¶` is a line break, and `0x` begins binary content. `«A¦B»` is A in the faulty round, and B in the similar round.
 
 use serde_json::{Value, json};
 
 use crate::baseline::learn;
 use crate::stepper::{Options, Store};
-use crate::trace::{Action, Baseline, Crash, Fate, Outcome, Trace};
+use crate::trace::{Action, Baseline, Crash, Fate, Outcome, Trace, Unexplained};
 
 fn node(name: &str) -> usize {
     name[1..].parse::<usize>().unwrap() - 1
@@ -32,14 +32,14 @@ impl Trace {
 
     fn push_message(&mut self, from: usize, to: usize, text: &str) {
         let sent = self.steps.len() - 1;
-        let message = json!({"from": from, "to": to, "text": text, "bytes": 1, "sent": sent, "fate": "held"});
+        let message = json!({"from": from, "to": to, "text": text.replace('¶', "\n"), "bytes": 1, "sent": sent, "fate": "held", "connection": 10 * from + to});
         self.messages.push(parsed(message));
     }
 
     fn push_delivery(&mut self, from: usize, to: usize, start: &str) {
         let found = self.messages.iter().position(|it| {
             (it.from, it.to, it.fate) == (from, to, Fate::Held)
-                && it.text.as_ref().unwrap().starts_with(start)
+                && it.text.as_ref().unwrap().starts_with(&start.replace('¶', "\n"))
         });
         let message =
             found.unwrap_or_else(|| panic!("no message {start:?} in step {}", self.steps.len() + 1));
@@ -119,7 +119,7 @@ impl Trace {
 pub(super) struct System {
     nodes: usize,
     is_log: bool,
-    pub(super) baseline: Option<Baseline>,
+    pub(super) baseline: Result<Baseline, Unexplained>,
 }
 
 impl System {
@@ -128,7 +128,7 @@ impl System {
         let mut system = System {
             nodes,
             is_log,
-            baseline: None,
+            baseline: Err(Unexplained::NoPhases),
         };
         let options = Options {
             store: is_log.then_some(Store::Registers { has_cas: false }),
@@ -142,7 +142,7 @@ impl System {
     pub(super) fn trace(&self, lines: &str) -> Trace {
         let mut trace = Trace {
             nodes: (1..=self.nodes).map(|number| format!("n{number}")).collect(),
-            baseline: self.baseline.clone(),
+            baseline: self.baseline.clone().ok(),
             starts_cold: true,
             is_violation: true,
             ..Trace::default()
@@ -153,6 +153,11 @@ impl System {
                 .next()
                 .inspect(|action| trace.push_action(action, self.is_log));
             parts.for_each(|effect| trace.push_effect(effect));
+        }
+        for message in &mut trace.messages {
+            if let Some(text) = message.text.take_if(|it| it.starts_with("0x")) {
+                (message.hex, message.bytes) = (Some(text[2..].to_owned()), text.len() / 2 - 1);
+            }
         }
         trace
     }

@@ -40,7 +40,11 @@ pub(super) fn sections(
     }
     let story = results.stepped_finding().and_then(|_| results.story());
     if let Some(text) = story.as_ref().and_then(|story| story.explanation()) {
-        sections.push(format!("**Broken rule:** {}", prose(&text)));
+        let is_stall = story
+            .as_ref()
+            .is_some_and(|it| it.trace.finding() == Some(steps::Finding::Stall));
+        let label = if is_stall { "Observed" } else { "Broken rule" };
+        sections.push(format!("**{label}:** {}", prose(&text)));
     }
     let readers = results.elements.as_ref().and_then(|it| it.readers_sentence());
     sections.extend(readers.map(|sentence| prose(&line(&sentence))));

@@ -18,12 +18,13 @@ const STUB: f64 = 22.0;
 pub fn add_arrow(story: &Story<'_>, diagram: &Diagram, index: usize, arrives: bool, row: &mut Row) {
     let message = &story.trace.messages[index];
     let (x1, x2) = (diagram.x(message.from), diagram.x(message.to));
+    let style = story.mark_style(row.steps.start);
     let (class, kind, tag) = match (arrives, story.mark(row.steps.start)) {
         (false, _) => ("lost", Kind::Lost, Some(Span::plain(" lost"))),
         (true, Some(anomaly)) => (
-            "late",
+            if style == Style::Fault { "late" } else { "on-time" },
             Kind::Message,
-            Some(Span::new(format!(" {anomaly}"), Style::Fault)),
+            Some(Span::new(format!(" {anomaly}"), style)),
         ),
         (true, None) => (
             "on-time",
