@@ -497,6 +497,15 @@ fn a_run_of_a_newer_version_is_rejected_and_listed_with_the_reason() {
         fs::write(run.file(name), &written).unwrap();
         assert_eq!(store.list()[0].verdict, Some(Outcome::Valid));
     }
+    fs::write(run.file("trace.json"), r#"{"schema": "harness.trace/v9"}"#).unwrap();
+    assert!(
+        store
+            .find(id)
+            .unwrap_err()
+            .to_string()
+            .contains("harness.trace/v9")
+    );
+    fs::remove_file(run.file("trace.json")).unwrap();
     // The first version of the options had no schema.
     let first = serde_json::to_vec(&info(id)).unwrap();
     fs::write(run.file("options.json"), first).unwrap();

@@ -16,9 +16,10 @@ use std::io::Read;
 pub const OPTIONS_SCHEMA: &str = "harness.options/v1";
 
 /// The version-checked documents, each with the supported format.
-const KNOWN_SCHEMAS: [(&str, &str); 2] = [
+const KNOWN_SCHEMAS: [(&str, &str); 3] = [
     ("options.json", OPTIONS_SCHEMA),
     ("results.json", document::SCHEMA),
+    (document::TRACE_FILE, document::TRACE_SCHEMA),
 ];
 
 /// A document whose type has no field for its format.
