@@ -7,6 +7,7 @@ use crate::model::Task;
 use crate::model::initial::{add_hint, as_argument, valid_hint};
 use crate::{Algorithm, Consistency, Diagnoses, ShrinkBudget, Verdict, Violation};
 use history::History;
+use history::functions::{self, Effect};
 
 /// Step limit for the second check, which is the step count of a typical check.
 const STEPS: u64 = 10_000_000;
@@ -37,9 +38,11 @@ fn is_written(history: &History, json: &str) -> bool {
             history.function_name(operation),
             history.values.to_json(operation.input),
         );
-        match f {
-            _ if history::functions::is_read(f) => false,
-            "cas" => [argument.get(1), argument.get("value")].contains(&Some(&value)),
+        match functions::effect(f) {
+            Some(Effect::Read) => false,
+            Some(Effect::Conditional) => {
+                [argument.get(1), argument.get("value")].contains(&Some(&value)) || argument == value
+            }
             _ => argument == value,
         }
     })

@@ -222,10 +222,12 @@ impl Session {
             .workloads
             .get(&workload.name)
             .filter(|_| workload.kind.model == Model::Decree);
-        let mut setup = Setup::default();
-        setup.own_values = recipe.is_some_and(|recipe| recipe.own_values);
-        setup.clients_are_processes =
-            model_program::is_custom(workload.kind.model) && workload.operations.name_client();
+        let setup = Setup {
+            own_values: recipe.is_some_and(|recipe| recipe.own_values),
+            clients_are_processes: model_program::is_custom(workload.kind.model)
+                && workload.operations.name_client(),
+            ..Setup::default()
+        };
         let recorder = Recorder::create(
             &history,
             &header,

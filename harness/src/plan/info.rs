@@ -68,18 +68,18 @@ impl Plan {
             (role.serves_clients, role.votes) = (of_descriptor.serves_clients(), of_descriptor.votes);
             role
         };
-        let mut setup = Setup::default();
-        setup.roles = self.system.ordered_roles().into_iter().map(role).collect();
-        setup.tolerated_failures = self.system.tolerated_failures.map(usize::from);
-        setup.rounds = self.mode == Mode::Rounds;
-        setup.first_stepped_key = self.stepping.as_ref().map(|stepping| stepping.key(1));
-        setup.reads_may_lag = self.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag);
-        setup.own_values = self.workload_recipe().is_some_and(|recipe| recipe.own_values);
-        setup.clients_are_processes =
-            crate::model_program::is_custom(self.kind.model) && self.operations.name_client();
         let is_weaker = self.consistency != checker::Consistency::default();
-        setup.consistency = is_weaker.then(|| self.consistency.to_string());
-        setup
+        Setup {
+            roles: self.system.ordered_roles().into_iter().map(role).collect(),
+            tolerated_failures: self.system.tolerated_failures.map(usize::from),
+            rounds: self.mode == Mode::Rounds,
+            first_stepped_key: self.stepping.as_ref().map(|stepping| stepping.key(1)),
+            reads_may_lag: self.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag),
+            own_values: self.workload_recipe().is_some_and(|recipe| recipe.own_values),
+            clients_are_processes: crate::model_program::is_custom(self.kind.model)
+                && self.operations.name_client(),
+            consistency: is_weaker.then(|| self.consistency.to_string()),
+        }
     }
 
     pub fn history_promises(&self) -> Promises {

@@ -39,7 +39,8 @@ pub fn protobuf_texts(messages: &[Vec<u8>]) -> Option<Vec<String>> {
             .map(|it| Some(protobuf::message(it)?.to_string()));
         Some(texts.collect::<Option<Vec<_>>>()?.join("\n"))
     }
-    let readers: [fn(&[u8]) -> Option<String>; 3] = [
+    type Reader = fn(&[u8]) -> Option<String>;
+    let readers: [Reader; 3] = [
         |bytes| lines(vec![bytes]),
         |bytes| super::framings(bytes).find_map(lines),
         |bytes| lines(protobuf::delimited(bytes)?),

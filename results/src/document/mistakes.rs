@@ -31,7 +31,13 @@ impl Results {
                 visible(&failed.f, 40)
             )));
         }
-        let is_stale = violation.code.ends_with(".stale-read") || violation.code.ends_with(".going-back");
+        let is_stale = [
+            "register.stale-read",
+            "register.going-back",
+            "append.stale-read",
+            "append.going-back",
+        ]
+        .contains(&violation.code.as_str());
         (is_stale && self.is_read_local() && ["register", "cas-register", "append"].contains(&run.workload.as_str())).then(|| {
             format!(
                 "If nodes read from their own state on purpose, add reads_may_lag = true to [workload.{}]. The search \

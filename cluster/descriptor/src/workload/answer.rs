@@ -228,6 +228,8 @@ impl TryFrom<RawRule> for AnswerRule {
     type Error = Invalid;
 
     fn try_from(raw: RawRule) -> Result<Self, Invalid> {
+        let compile = |source: Option<&str>| source.map(Pattern::new::<RequestVariable>).transpose();
+        let each = compile(raw.each.as_deref())?;
         let sets = [
             raw.status.map(AnswerSet::Status),
             raw.reply.map(AnswerSet::Reply),
@@ -293,9 +295,6 @@ impl TryFrom<RawRule> for AnswerRule {
         if raw.error.is_some() && is_ok {
             return Err(invalid!("`error` needs outcome \"fail\" or \"info\""));
         }
-        let compile =
-            |source: Option<String>| source.as_deref().map(Pattern::new::<RequestVariable>).transpose();
-        let each = compile(raw.each)?;
         if each.as_ref().is_some_and(|it| it.regex.is_match(b"")) {
             return Err(invalid!(
                 "`each` matches an empty text; describe one element, as in '\\d+'"
@@ -303,7 +302,7 @@ impl TryFrom<RawRule> for AnswerRule {
         }
         Ok(AnswerRule {
             matches,
-            pattern: compile(raw.pattern)?,
+            pattern: compile(raw.pattern.as_deref())?,
             each,
             conditions: Conditions::try_from(raw.conditions)?,
             outcome: raw.outcome,

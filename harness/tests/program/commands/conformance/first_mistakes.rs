@@ -165,31 +165,42 @@ fn compileall_is_named_for_a_start_that_compiles_a_library() {
         &check(&place, &impatient, &ONE_NODE),
     );
 
+    fs::remove_dir_all(place.directory.path().join("site-packages/__pycache__")).ok();
+    let text = check(&place, &quick, &ONE_NODE);
+    assert!(place.shell(find(pattern, &text)).status().unwrap().success());
+    let text = check(&place, &quick, &ONE_NODE);
+    assert!(!text.contains("site-packages"), "{text}");
+}
+
+/// The start has to outlast the 40 s that a short run adds for its search.
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_start_that_outlasts_the_search_names_compileall_and_steps_only() {
+    let place = Place::new();
+    fs::create_dir(place.directory.path().join("site-packages")).unwrap();
+    place.write("site-packages/library.py", "");
+    let imports = "import sys\nsys.path.append(sys.path[0] + '/site-packages')\nimport library\n";
+    let slow = descriptor("").replace("node.py", "slow.py");
+    let pattern = r"(python3 -m compileall -q \S+/site-packages)";
     // Only a limit on processor time takes as long under a virtual clock.
-    let work = "import os\nos.system('ulimit -t 2; exec cat /dev/zero >/dev/null')\n";
+    let work = "import os\nos.system('ulimit -t 55; exec cat /dev/zero >/dev/null')\n";
     place.write("slow.py", &format!("{imports}{work}import node"));
     let patient = slow
-        .replace("[node]", "[node]\nready.timeout_ms = 60000")
+        .replace("[node]", "[node]\nready.timeout_ms = 300000")
         .replace("steps = false", "");
-    let options = "--node-count 2 --time-limit 1 --steps on --jobs 1 --recovery-time 100ms --evidence off";
+    let options =
+        "--node-count 2 --time-limit 1 --steps on --jobs 1 --recovery-time 100ms --evidence off --no-shrink";
     let arguments = format!("test {} {options}", write(&place, &patient));
     let arguments = Vec::from_iter(arguments.split(' '));
     let output = place.run(&arguments);
     let text = Vec::from_iter((crate::place::err(&output) + &out(&output)).split_whitespace()).join(" ");
     find(&format!("takes too long.*{pattern}"), &text);
     let only = find("a higher --time-limit, or with (--steps only)", &text);
-    let options = "--node-count 2 --time-limit 5m --round-limit 1 --jobs 1 --evidence off";
+    let options = "--node-count 2 --time-limit 15m --round-limit 1 --jobs 1 --evidence off --no-shrink";
     let arguments = format!("test {} {options} {only}", write(&place, &patient));
     let output = place.run(&Vec::from_iter(arguments.split(' ')));
     assert_eq!(place.results()["stepped_rounds"], 1, "{}", out(&output));
     assert!(!(crate::place::err(&output) + &out(&output)).contains("too long"));
-
-    // The timed part of the run has left bytecode.
-    fs::remove_dir_all(place.directory.path().join("site-packages/__pycache__")).ok();
-    let text = check(&place, &quick, &ONE_NODE);
-    assert!(place.shell(find(pattern, &text)).status().unwrap().success());
-    let text = check(&place, &quick, &ONE_NODE);
-    assert!(!text.contains("site-packages"), "{text}");
 }
 
 #[test]
