@@ -99,6 +99,8 @@ pub use violation::{LogRow, ViolationRow};
 
 /// The format identifier.
 pub const SCHEMA: &str = "harness.results/v2";
+/// A remark can have several sentences, so it may be longer than a line.
+pub(crate) const REMARK_CHARS_MAX: usize = 1_200;
 /// The `$id` of the JSON Schema. It is a URN and cannot be fetched.
 const SCHEMA_ID: &str = "urn:harness:schema:results:v2";
 

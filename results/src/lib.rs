@@ -17,6 +17,7 @@
 #![cfg(target_os = "linux")]
 
 pub mod browse;
+pub mod commands;
 pub mod document;
 mod excerpts;
 mod files;

@@ -140,7 +140,7 @@ impl<'a> Story<'a> {
         let unfinished = if self.trace.replays_differed {
             "Replays of these steps differed, so shrinking may have left needless steps."
         } else {
-            "Shrinking ran out of time, so some steps may be needless; `harness shrink RUN` continues it."
+            "Shrinking ran out of time, so some steps may be needless; `harness shrink` on this run continues it."
         };
         let reliability = self.trace.reliability.map(|it| {
             let rate = format!(
@@ -156,7 +156,7 @@ impl<'a> Story<'a> {
         // A replay has written no new file.
         let is_unmeasured =
             reliability.is_none() && self.trace.has_finding() && self.trace.comparison.is_none();
-        let unmeasured = "The step file's reliability was not measured, so a replay may miss the finding; `harness shrink RUN` \
+        let unmeasured = "The step file's reliability was not measured, so a replay may miss the finding; `harness shrink` on this run \
                           measures it.";
         let spinning = "A node that spins was paused between its steps, so a replay may differ.";
         other_values

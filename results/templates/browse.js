@@ -18,7 +18,8 @@
       hint.textContent = chosen === 2 ? "" : chosen > 2 ? "Choose only two." : task;
     };
     compare.addEventListener("change", count);
-    count();
+    // A browser restores the ticks only after this script has run.
+    addEventListener("pageshow", count);
   }
   var live = document.getElementById("live");
   if (!live || !window.EventSource) return;
@@ -47,10 +48,13 @@
     }));
     list("nodes", now.nodes, "unknown", function (li, node) { li.append(part("b", node.name), " ", part("span", node.glyph, "glyph"), " " + node.state); });
     list("faults", now.faults, "none", function (li, fault) { li.append(fault.what + " ", part("span", "for " + fault.at, "note")); });
+    list("findings", now.findings, "none yet", function (li, finding) { li.append(finding); });
+    document.getElementById("search").hidden = now.round === null;
+    document.getElementById("timed").hidden = now.is_stepping;
     list("events", now.events, "nothing yet", function (li, event) { li.append(part("time", event.at), " " + event.what); });
   }
   var source = new EventSource(live.dataset.events), state = document.getElementById("state");
   source.addEventListener("snapshot", function (event) { state.textContent = ""; show(JSON.parse(event.data)); });
-  source.addEventListener("done", function (event) { source.close(); location.href = event.data === "report" ? "report.html" : "./"; });
+  source.addEventListener("done", function (event) { source.close(); location.replace(event.data === "report" ? "report.html" : "./"); });
   source.onerror = function () { state.textContent = "The server does not respond; retrying."; };
 })();

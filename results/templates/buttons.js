@@ -7,6 +7,7 @@
     var dark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
     root.dataset.theme = dark ? "light" : "dark";
   });
+  document.getElementById("to-runs").hidden = !/^\/(runs|campaigns)\//.test(location.pathname) || location.protocol === "file:";
   var copy = document.getElementById("copy");
   if (copy && navigator.clipboard) {
     copy.hidden = false;

@@ -110,9 +110,12 @@ fn without_final_ops(history: &History, analysis: &Analysis, coverage: &Coverage
         || !coverage.progress.stalls.is_empty()
         || crate::agreement::disagreement(history).is_some();
     let value = "the run was stopped early, before its final reads".to_owned();
-    if has_reason {
+    let is_search = timeline::phase_start_ns(history, Phase::Run).is_none();
+    if has_reason && is_search {
+        Rule::not_applicable(NAME, "the run ended with the findings of its stepped rounds")
+    } else if has_reason {
         Rule::not_applicable(NAME, value)
-    } else if timeline::phase_start_ns(history, Phase::Run).is_none() {
+    } else if is_search {
         let value = "a stepped round seemed to be a violation, but the final check does not confirm that; please report this \
                      defect of the harness, and use --steps off";
         Rule::of_system(Failure::Suspected, crate::FINDINGS_CONFIRMED, false, value)

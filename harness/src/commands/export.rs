@@ -13,6 +13,7 @@ use checker::Watch;
 use history::{History, Import};
 use issue::Smallest;
 
+use results::commands::{on_run, typed};
 use results::export::{Repetition, write_csv, write_edn};
 use results::text::visible;
 use results::{RunDir, RunInfo, Store};
@@ -73,7 +74,8 @@ impl Source {
                 .results()
                 .context("the run has no verdict yet; check it with: harness check")?;
             group_file::group(&results, &run, file)?;
-            bail!("{path} is not shrunk yet; first run: harness shrink {path}");
+            let shrink = typed(&on_run("shrink", run.path(), Some(file)));
+            bail!("{path} is not shrunk yet; first run: {shrink}");
         }
         Ok(Source::Run(run))
     }
@@ -155,10 +157,8 @@ impl Source {
             && !analysis.results.faults.is_empty()
             && analysis.results.stepped_finding().is_none()
         {
-            let run = run.path().display();
-            eprintln!(
-                "note: `harness shrink {run}` reduces the faults to a minimal case; export again afterwards"
-            );
+            let shrink = typed(&on_run("shrink", run.path(), None));
+            eprintln!("note: `{shrink}` reduces the faults to a minimal case; export again afterwards");
         }
         Ok(text)
     }

@@ -16,8 +16,9 @@ use crate::ui::{Format, confirmation};
 use anyhow::{Context, Result, bail};
 use checker::is_same_bug;
 use clap::ValueEnum;
+use results::commands::typed;
 use results::document::SystemRow;
-use results::text::{command, counted, line, listed, visible};
+use results::text::{counted, line, listed, visible};
 use results::{Outcome, ProgramFile, Replay, Results, RunDir, RunInfo, Store};
 use std::ffi::OsStr;
 use std::io::{Read, Seek};
@@ -73,10 +74,10 @@ fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
     let is_verbose = format == Some(ListFormat::Human);
     if is_verbose {
         print(&format!(
-            " run      {shown}\n {:8} {}\n again    harness {}\n{}\n",
+            " run      {shown}\n {:8} {}\n again    {}\n{}\n",
             results.label(),
             line(&results.reason.sentence),
-            visible(&command(&redaction::arguments(&arguments)), 2000),
+            typed(&redaction::arguments(&arguments)),
             note.unwrap_or_default(),
         ));
     }
@@ -146,8 +147,8 @@ pub fn check_system(run: &RunDir, arguments: &mut [String]) -> Option<String> {
         .any(|it| it == systems::THE_DESCRIPTOR || copy.with_file_name(it).exists())
     {
         note += &format!(
-            "; to use the run's copy: harness test {}",
-            visible(&copy.display().to_string(), 200)
+            "; to use the run's copy: {}",
+            typed(&["test".to_owned(), copy.display().to_string()])
         );
     }
     Some(note + "\n")
@@ -169,8 +170,8 @@ pub fn prepare_system(run: &RunDir, arguments: &[String]) -> Result<()> {
     };
     if own_args.iter().filter(is_in_run).any(has_program) {
         bail!(
-            "the run's copy of its descriptor names a model program or a build; if you trust the run, execute it with: harness {}",
-            visible(&command(&redaction::arguments(arguments)), 2000)
+            "the run's copy of its descriptor names a model program or a build; if you trust the run, execute it with: {}",
+            typed(&redaction::arguments(arguments))
         );
     }
     systems::build::for_test(&crate::batch::replay::config(arguments)?)

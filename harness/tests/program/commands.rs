@@ -1,5 +1,6 @@
 //! The commands besides `test` and `check`, their options, and the manual.
 
+mod browser;
 mod campaign;
 mod compose;
 mod config;

@@ -88,6 +88,8 @@ fn options(info: &RunInfo) -> Facts {
     };
     info.options
         .iter()
+        // This entry is no option: it says where each option was set.
+        .filter(|(name, _)| *name != "origins")
         .map(|(name, value)| (name.replace('_', " "), shown(value)))
         .collect()
 }
@@ -99,14 +101,20 @@ fn operations(results: &Results) -> Facts {
         ("ok", count(ops.ok)),
         ("failed", count(ops.fail)),
         ("unknown", count(ops.info)),
-        ("per second", format!("{:.0}", ops.rate_per_s)),
-        (
-            "overlapping another",
-            format!("{:.0} % of all", results.coverage.overlap_share * 100.0),
-        ),
-        ("main phase", format!("{:.1} s", results.duration_s)),
+        ("stepped rounds", count(results.stepped_rounds.unwrap_or(0))),
     ];
-    let mut facts = Facts::from(totals.map(|(name, value)| (name.to_owned(), value)));
+    let timed = [
+        ("main phase", format!("{:.1} s", results.duration_s)),
+        ("per second in it", format!("{:.0}", ops.rate_per_s)),
+        (
+            "overlapping another in it",
+            format!("{:.0} %", results.coverage.overlap_share * 100.0),
+        ),
+    ];
+    let rows = totals
+        .into_iter()
+        .chain(timed.into_iter().filter(|_| !results.is_only_stepped()));
+    let mut facts = Facts::from_iter(rows.map(|(name, value)| (name.to_owned(), value)));
     for (f, row) in &ops.by_f {
         let latency = row
             .latency_ms

@@ -1,12 +1,14 @@
-//! The page for a run in progress, built from its growing history: operations per second, active faults and
-//! node states.
+//! The page for a run in progress, built from its growing history: operations per second, the round and the findings
+//! of a search, active faults and node states.
 //!
 //! [`Live`] consumes the bytes appended to the file and can produce a [`Snapshot`] at any time. It accepts
 //! any input: it skips invalid lines, drops overlong lines, and bounds all lists.
 
+use crate::document::phases::round_of;
 use crate::text::{self, seconds, visible};
 use askama::Template;
-use history::{FaultNote, FaultStep, Header, Phase};
+use history::search::{FindingGroup, InterimFindings, Signature, stall_phrase};
+use history::{FaultNote, FaultStep, Header, Phase, Setup};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
@@ -29,7 +31,13 @@ pub struct Live {
     /// Whether the current line is too long, so that the rest of it is dropped.
     is_too_long: bool,
     header: Option<Header>,
+    setup: Setup,
     phase: Option<Phase>,
+    /// The latest stepped round.
+    round: Option<u64>,
+    /// Whether the search has ended with findings, of which it shrinks the worst.
+    is_shrinking: bool,
+    findings: Vec<String>,
     now_ns: u64,
     counts: Counts,
     /// Operations invoked in each of the last seconds that had any.
@@ -76,8 +84,14 @@ pub struct NodeState {
 /// The content of the page at one moment.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Snapshot {
-    /// Name of the current phase.
-    pub phase: &'static str,
+    /// Name of the current phase, or `stepped round 12`.
+    pub phase: String,
+    /// The latest stepped round; null if there has been none.
+    pub round: Option<u64>,
+    /// Whether the nodes are being stepped. Their faults and states then change too quickly to be shown.
+    pub is_stepping: bool,
+    /// The groups of findings of the search, the worst first.
+    pub findings: Vec<String>,
     /// Time of the last event in the history.
     pub at: String,
     /// Operations so far.
@@ -101,8 +115,18 @@ struct Line<'a> {
     process: &'a RawValue,
     #[serde(rename = "type", borrow)]
     kind: Cow<'a, str>,
+    #[serde(default, borrow)]
+    f: Cow<'a, str>,
+    #[serde(borrow)]
+    key: Option<&'a RawValue>,
     #[serde(borrow)]
     value: Option<&'a RawValue>,
+}
+
+#[derive(Deserialize)]
+struct FirstLine {
+    #[serde(default)]
+    setup: Setup,
 }
 
 #[derive(Deserialize)]
@@ -134,18 +158,16 @@ impl Live {
         let Ok(line) = serde_json::from_slice::<Line<'_>>(bytes) else {
             if self.header.is_none() {
                 self.header = serde_json::from_slice(bytes).ok();
+                self.setup = serde_json::from_slice::<FirstLine>(bytes)
+                    .map(|it| it.setup)
+                    .unwrap_or_default();
             }
             return;
         };
         self.now_ns = self.now_ns.max(line.time);
         let value = || line.value.map_or("null", RawValue::get);
         match line.process.get() {
-            "\"harness\"" => {
-                if let Ok(phase) = serde_json::from_str::<Phase>(value()) {
-                    self.phase = Some(phase);
-                    self.event(line.time, phase.name().to_owned());
-                }
-            }
+            "\"harness\"" => self.note(line.time, &line.f, value()),
             "\"nemesis\"" => {
                 if let Ok(note) = serde_json::from_str::<FaultNote>(value()) {
                     self.fault(line.time, note);
@@ -160,8 +182,37 @@ impl Live {
                     }
                 }
             }
-            _ => self.operation(line.time, &line.kind),
+            _ => {
+                let key = line.key.and_then(|key| key.get().parse().ok());
+                let round = key
+                    .zip(self.header.as_ref())
+                    .and_then(|(key, header)| round_of(&self.setup, &header.model, key));
+                self.round = self.round.max(round);
+                self.operation(line.time, &line.kind);
+            }
         }
+    }
+
+    fn note(&mut self, time_ns: u64, name: &str, value: &str) {
+        match name {
+            "phase" if let Ok(phase) = serde_json::from_str::<Phase>(value) => {
+                // The timed faults begin with new nodes.
+                if self.is_stepping() {
+                    self.exited.clear();
+                }
+                self.phase = Some(phase);
+                self.event(time_ns, phase.name().to_owned());
+            }
+            "interim-findings" if let Ok(found) = serde_json::from_str::<InterimFindings>(value) => {
+                self.findings = found.groups.iter().take(SHOWN_MAX).map(describe).collect();
+            }
+            "finding-group" => self.is_shrinking = true,
+            _ => {}
+        }
+    }
+
+    fn is_stepping(&self) -> bool {
+        self.round.is_some() && self.phase == Some(Phase::SetUp)
     }
 
     fn operation(&mut self, time_ns: u64, kind: &str) {
@@ -228,7 +279,14 @@ impl Live {
             Vec::from_iter(chart.map(|second| self.per_second.get(&second).copied().unwrap_or(0)));
         let last_complete = per_second.len().saturating_sub(2);
         Snapshot {
-            phase: self.phase.map_or("starting", Phase::name),
+            phase: match self.round.filter(|_| self.is_stepping()) {
+                Some(_) if self.is_shrinking => "shrinking".to_owned(),
+                Some(round) => format!("stepped round {}", text::count(round)),
+                None => self.phase.map_or("starting", Phase::name).to_owned(),
+            },
+            round: self.round,
+            is_stepping: self.is_stepping(),
+            findings: self.findings.clone(),
             at: format!("{:.1} s", seconds(self.now_ns)),
             counts: self.counts,
             rate: per_second.get(last_complete).copied().unwrap_or(0),
@@ -264,6 +322,17 @@ impl Live {
             state,
         }
     }
+}
+
+/// `a violation (stale read) in round 6`
+fn describe(group: &FindingGroup) -> String {
+    let finding = match &group.signature {
+        Signature::Violation { code, .. } => format!("a violation ({})", checker::kind_name(code)),
+        Signature::Crash { .. } => format!("a crash of {}", text::listed(&group.nodes, "and")),
+        Signature::Stall { .. } => stall_phrase(&group.nodes, None),
+    };
+    let round = group.examples.first().map_or(0, |it| it.round);
+    format!("{} in round {}", visible(&finding, 200), text::count(round))
 }
 
 #[derive(Template)]
@@ -338,6 +407,46 @@ mod tests {
         live.feed(kill("healed").as_bytes());
         assert_eq!(states(&live), ["up", "up"]);
         assert_eq!(live.snapshot().events[0].what, "start n1");
+    }
+
+    #[test]
+    fn a_search_has_its_round_and_its_findings_and_the_timed_faults_have_new_nodes() {
+        let note = |source: &str, f: &str, value: &str| {
+            format!(r#"{{"time":1,"process":"{source}","type":"info","f":"{f}","value":{value}}}"#) + "\n"
+        };
+        let header = HEADER.replace(r#""seed""#, r#""setup":{"first_stepped_key":1000},"seed""#);
+        let group = r#"{"signature":{"kind":"crash","text":"","last_step":"wait"},"count":1,"nodes":["n1"],"trace_file":"",
+            "examples":[{"round":6,"file":"","is_unconfirmed":false}]}"#.replace('\n', "");
+        let mut live = Live::default();
+        let mut after = |text: String| {
+            live.feed(text.as_bytes());
+            live.snapshot()
+        };
+        assert_eq!(
+            after(format!("{header}\n") + &note("harness", "phase", r#""set-up""#)).phase,
+            "set up"
+        );
+        assert_eq!(
+            after(invoke(1).replace(r#""key":1,"#, r#""key":1503,"#)).phase,
+            "stepped round 6"
+        );
+        after(note(
+            "cluster",
+            "exit",
+            r#"{"node":"n1","status":"exit status 1"}"#,
+        ));
+        let found = after(note(
+            "harness",
+            "interim-findings",
+            &format!(r#"{{"groups":[{group}]}}"#),
+        ));
+        assert_eq!(found.findings, ["a crash of n1 in round 6"]);
+        assert_eq!(after(note("harness", "finding-group", &group)).phase, "shrinking");
+        let timed = after(note("harness", "phase", r#""run""#));
+        assert_eq!(
+            (&*timed.phase, timed.nodes[0].state, timed.findings.len()),
+            ("run", "up", 1)
+        );
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use super::runs::{RunEntry, encoded_path};
 use crate::document::Outcome;
-use crate::text::{command, count, file_size, visible};
+use crate::text::{count, file_size, visible};
 use askama::Template;
 
 /// A file of a run.

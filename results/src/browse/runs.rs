@@ -37,9 +37,11 @@ impl RunEntry {
 
     /// The requested fault kinds, or `none`.
     pub(super) fn faults(&self, chars_max: usize) -> String {
-        match self.row.nemesis.as_slice() {
-            [] => "none".to_owned(),
-            kinds => visible(&kinds.join(", "), chars_max),
+        match (self.row.nemesis.as_slice(), self.row.stepped_faults.as_deref()) {
+            ([], None) => "none".to_owned(),
+            ([], Some([])) => "of a step file".to_owned(),
+            ([], Some(kinds)) => format!("{} (stepped)", visible(&kinds.join(", "), chars_max)),
+            (kinds, _) => visible(&kinds.join(", "), chars_max),
         }
     }
 
@@ -101,7 +103,7 @@ pub fn page(
     );
     let kinds = BTreeSet::from_iter(
         all.iter()
-            .flat_map(|entry| &entry.row.nemesis)
+            .flat_map(|entry| entry.row.faults())
             .map(String::as_str),
     );
     let [system, kind] = [&filter.system, &filter.nemesis].map(|it| it.as_deref().unwrap_or(""));

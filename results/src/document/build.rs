@@ -179,7 +179,7 @@ impl Results {
                 .collect(),
             losses: LossesRow::new(history, analysis, diagnoses, &base.faults),
             elements: census.map(|it| ElementsRow::new(history, it, diagnoses)),
-            unknown: UnknownRow::new(info, history, analysis),
+            unknown: UnknownRow::new(checked),
             isolation: IsolationRow::new(analysis),
             ..base
         };

@@ -18,9 +18,9 @@ pub struct CoverageRow {
     /// Time from the end of a fault until each kind of operation had succeeded again; null without
     /// faults.
     pub recovery_s: Option<Recovery>,
-    /// Share of operations that overlapped another one on the same object.
+    /// Share of the main phase's operations that overlapped another one on the same object.
     pub overlap_share: f64,
-    /// Share of operations with an unknown outcome.
+    /// Share of the main phase's operations with an unknown outcome.
     pub unknown_share: f64,
     /// Fault kinds that were not injected.
     pub not_exercised: Vec<String>,
@@ -35,7 +35,7 @@ pub struct KindRow {
     pub kind: String,
     /// Number of faults of this kind that became active.
     pub count: usize,
-    /// Total time with at least one of these faults active.
+    /// Total time with at least one of these faults active; for `none`, the time of the main phase without any.
     pub active_s: f64,
     /// Operations that began during that time.
     pub ops_begun: usize,
@@ -90,7 +90,7 @@ pub(super) fn coverage_row(coverage: &Coverage) -> CoverageRow {
             .iter()
             .map(|kind| row(&kind.kind, kind.installed, kind.active_ns, kind.begun))
             .collect(),
-        calm: row("none", 0, 0, coverage.calm),
+        calm: row("none", 0, coverage.calm_ns, coverage.calm),
         no_quorum: NoQuorum {
             count: coverage.no_quorum.len(),
             total_s: seconds(coverage.no_quorum_ns()),

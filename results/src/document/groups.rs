@@ -3,6 +3,7 @@
 use super::round::Round;
 use super::stepped::{STEPS_FILE, read_trace};
 use super::{Checked, FindingKind, Results, crash_signature};
+use crate::commands;
 use crate::redaction::Redaction;
 use crate::story;
 use crate::text::{capitalized, count, counted, line, listed, visible};
@@ -11,6 +12,7 @@ use history::exit::{ExitRecord, NodeExit};
 use history::search::stall_phrase;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::path::Path;
 use steps::{Circumstance, FindingGroup, Signature, StepKind, Trace};
 
 /// The most characters of a group's sentence in a summary or a report.
@@ -161,23 +163,11 @@ impl Results {
         )
     }
 
-    /// The arguments of `harness` that shrink a step file of a group, and those that then export it, each with its purpose.
-    /// `run` is the run's directory.
-    pub(crate) fn group_commands(&self, run: &str) -> Vec<(&'static str, Vec<String>)> {
-        let groups = self.listed_groups().iter();
-        let mut files = groups.flat_map(|row| &row.group.examples).map(|it| &it.file);
-        let Some(first) = files.clone().next() else {
-            return Vec::new();
-        };
-        let file = files.find(|it| *it == "other-steps-1.json").unwrap_or(first);
-        let words = |command: &str| {
-            let words = command.split(' ').map(str::to_owned);
-            words.chain([format!("{run}/{file}")]).collect()
-        };
-        vec![
-            ("To shrink any of these files:", words("shrink")),
-            ("Then, to write its bug report:", words("export issue")),
-        ]
+    /// For each group, the arguments of `harness` that shrink its first step file and then export it.
+    pub(crate) fn group_commands(&self, run: &Path) -> impl Iterator<Item = [Vec<String>; 2]> {
+        let commands =
+            |row: &GroupRow| ["shrink", "export issue"].map(|it| commands::on_run(it, run, Some(row.file())));
+        self.listed_groups().iter().map(commands)
     }
 
     /// The group that has a step file.

@@ -2,7 +2,7 @@
 
 use super::advice::doctor_arguments;
 use super::{Outcome, Results, RunInfo};
-use crate::text::{command, count, line, listed, visible};
+use crate::text::{count, line, listed};
 use evidence::table;
 use steps::{NextSearch, Sufficiency};
 
@@ -11,13 +11,6 @@ pub(crate) struct NextStep {
     pub purpose: String,
     /// The arguments of `harness`.
     pub arguments: Vec<String>,
-}
-
-impl NextStep {
-    /// The printable command, on one line.
-    pub fn command(&self) -> String {
-        format!("harness {}", visible(&command(&self.arguments), 2000))
-    }
 }
 
 impl Results {

@@ -5,9 +5,10 @@
 use super::{Results, RunInfo};
 use crate::text::{count, counted, seconds};
 use checker::{Capability, Model};
-use history::{History, Note, Phase, StopReason};
+use history::{History, Note, Phase, Setup, StopReason};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 const DECREE: &str = "A decree is one consensus instance.";
 const STEPPED_ROUND: &str = "In a stepped round, the harness searches for a bug by choosing the order of all messages, \
@@ -74,14 +75,25 @@ pub fn phase_rows(history: &History) -> Vec<PhaseSpan> {
 
 /// The number of stepped rounds. `None` if the run has none.
 pub fn stepped_rounds(history: &History, run: Option<&RunInfo>) -> Option<usize> {
-    let keys = history.keys.iter().filter(|key| history.setup.is_stepped(**key));
-    let keys = Some(keys.count()).filter(|keys| *keys > 0)?;
-    // A round of a decree has one key.
+    let model = &history.header.as_ref()?.model;
+    let keys = history
+        .keys
+        .iter()
+        .filter_map(|key| u64::try_from(key.as_integer()?).ok());
+    let rounds = BTreeSet::from_iter(keys.filter_map(|key| round_of(&history.setup, model, key)));
+    let rounds = Some(rounds.len()).filter(|rounds| *rounds > 0)?;
     Some(match evidence::search_report(history) {
         Some(report) if report.log.is_some() => report.rounds,
         _ if run.is_some_and(RunInfo::has_schedule) => 1,
-        _ => keys,
+        _ => rounds,
     })
+}
+
+/// The stepped round, from 1, that a key belongs to. A round of a decree has one key.
+pub fn round_of(setup: &Setup, model: &str, key: u64) -> Option<u64> {
+    let is_decree = Model::from_name(model).is_some_and(|it| it.has(Capability::DecidedOnce));
+    let keys = if is_decree { 1 } else { steps::KEYS_PER_ROUND };
+    Some((key.checked_sub(setup.first_stepped_key?)? / keys).saturating_add(1))
 }
 
 impl Results {

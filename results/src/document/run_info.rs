@@ -8,6 +8,7 @@ use crate::document::observations::Observations;
 use crate::redaction::{REDACTED, Redaction, expression_index};
 use crate::text::{command, visible};
 use evidence::Strictness;
+use indexmap::IndexSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -244,6 +245,17 @@ impl RunInfo {
     /// Whether the faults or steps came from `--schedule`.
     pub(crate) fn has_schedule(&self) -> bool {
         self.options.get("schedule").is_some_and(|file| !file.is_null())
+    }
+
+    /// The kinds of fault that a search of this run may use. A step file has its own faults.
+    pub(crate) fn stepped_faults(&self) -> Vec<String> {
+        let items = self
+            .text("nemesis")
+            .filter(|_| !self.has_schedule())
+            .into_iter()
+            .flat_map(|it| it.split(','));
+        let kinds = items.map(|item| visible(item.split_once(':').map_or(item, |(kind, _)| kind), 40));
+        IndexSet::<String>::from_iter(kinds).into_iter().collect()
     }
 
     /// Whether stdout may contain log output. A Maelstrom node uses stdout for protocol messages.

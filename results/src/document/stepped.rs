@@ -61,7 +61,9 @@ impl Results {
                 // Cutting a text first could leave a part of a secret that no longer matches.
                 redaction.trace(&mut trace);
                 cut_texts(&mut trace);
-                trace.comparison = trace.comparison.map(|text| line(&text));
+                trace.comparison = trace
+                    .comparison
+                    .map(|text| visible(&text, super::REMARK_CHARS_MAX));
                 self.files.insert("trace".to_owned(), TRACE_FILE.to_owned());
                 self.steps.insert(trace).comparison.clone()
             }

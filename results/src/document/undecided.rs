@@ -1,11 +1,12 @@
 //! Objects that the checker could not decide: how far the search got, which operations made it hard, and
 //! suggested remedies.
 
-use super::RunInfo;
+use super::Checked;
 use super::build::bounded;
 use super::origin::{self, PositionRow};
+use crate::commands::{on_run, typed};
 use crate::text::{self, binary, command, count, counted, visible};
-use checker::{Analysis, Limit, Undecided};
+use checker::{Limit, Undecided};
 use history::{History, Operation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -110,7 +111,10 @@ impl SuspectRow {
 
 impl UnknownRow {
     /// Describes the undecided objects. `None` if every object was decided.
-    pub(super) fn new(info: Option<&RunInfo>, history: &History, analysis: &Analysis) -> Option<UnknownRow> {
+    pub(super) fn new(checked: Checked<'_>) -> Option<UnknownRow> {
+        let Checked {
+            history, analysis, ..
+        } = checked;
         let undecided = least_progress(&analysis.undecided);
         let first = undecided.first()?;
         Some(UnknownRow {
@@ -123,7 +127,7 @@ impl UnknownRow {
                 .take(OBJECTS_MAX)
                 .map(|object| object_row(history, object))
                 .collect(),
-            ways: suggestions(info, history, analysis, &undecided),
+            ways: suggestions(checked, &undecided),
         })
     }
 
@@ -271,16 +275,15 @@ fn suspect_row(history: &History, operation: &Operation) -> SuspectRow {
 }
 
 /// Suggests how to get a verdict: higher limits for this run, or an easier new run.
-fn suggestions(
-    info: Option<&RunInfo>,
-    history: &History,
-    analysis: &Analysis,
-    undecided: &[&Undecided],
-) -> Vec<String> {
-    let check = match info {
-        Some(info) => format!("harness check {} ", visible(&info.id, 60)),
-        None => String::new(),
-    };
+fn suggestions(checked: Checked<'_>, undecided: &[&Undecided]) -> Vec<String> {
+    let Checked {
+        info,
+        directory,
+        history,
+        analysis,
+        ..
+    } = checked;
+    let check = directory.map_or(String::new(), |it| typed(&on_run("check", it, None)) + " ");
     // Four times the memory and ten times the time of this check.
     let gib = (analysis.stats.peak_bytes.saturating_mul(4) >> 30).max(4);
     let minutes = (analysis.stats.took.as_secs() / 6).max(10);

@@ -13,7 +13,7 @@ mod names;
 
 use crate::document::{Certainty, Check, Ground, GroupRow, Outcome, Results};
 use crate::render::terminal::{BlockOptions, final_block};
-use crate::text::{command, line, permitted, visible};
+use crate::text::{line, permitted, visible};
 use evidence::SetAside;
 use names::Names;
 use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
@@ -43,6 +43,7 @@ fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite
     let block =
         final_block(results, directory, BlockOptions::PLAIN).replace("[[ATTACHMENT|", "[[ATTACHMENT |");
     let mut suite = TestSuite::new(names.suite());
+    suite.set_time(Duration::try_from_secs_f64(results.tested_s()).unwrap_or_default());
     add_properties(&mut suite, results, directory);
     let new_case = |check: &str, status: TestCaseStatus| {
         let mut case = TestCase::new(names.case(check), status);
@@ -93,8 +94,7 @@ fn add_properties(suite: &mut TestSuite, results: &Results, directory: Option<&s
         suite.timestamp = run.started_at.parse().ok();
         suite.add_property(Property::new("run", visible(&run.id, 80)));
         suite.add_property(Property::new("seed", run.seed.to_string()));
-        let again = format!("harness {}", command(&run.argv));
-        suite.add_property(Property::new("again", visible(&again, 2000)));
+        suite.add_property(Property::new("again", crate::commands::typed(&run.argv)));
     }
     if let Some(directory) = directory {
         let report = format!("{}/report.html", line(directory));

@@ -9,8 +9,9 @@
 use super::block::Block;
 use super::counterexample::OperationLine;
 use super::summary;
+use crate::commands::typed;
 use crate::document::{Outcome, Results, STREAM_TITLES, StreamRow, verdicts};
-use crate::text::{command, count, counted, line, visible};
+use crate::text::{count, counted, line};
 
 /// Maximum length of a summary, in characters. GitHub limits comments to 65,536.
 pub const CHARS_MAX: usize = 60_000;
@@ -74,8 +75,7 @@ pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     sections.extend(blocks([summary::notes(results)]));
     sections.extend(results.replays.as_ref().map(|replays| prose(&replays.sentence())));
     if let Some(run) = &results.run {
-        let command = format!("harness {}", visible(&command(&run.argv), 2000));
-        sections.push(format!("To repeat the run:\n\n{}", fenced(&command)));
+        sections.push(format!("To repeat the run:\n\n{}", fenced(&typed(&run.argv))));
     }
     if let Some(directory) = directory {
         let report = format!("{}/report.html", line(directory));
@@ -93,10 +93,7 @@ fn block(block: Block<'_>) -> Vec<String> {
     match block {
         Block::Text(sentences) => sentences.iter().map(|sentence| prose(sentence)).collect(),
         Block::Command(sentence, words) => {
-            vec![
-                prose(&sentence),
-                fenced(&format!("harness {}", visible(&command(&words), 2000))),
-            ]
+            vec![prose(&sentence), fenced(&typed(&words))]
         }
         Block::Log(sentence, lines) => {
             let log = (!lines.is_empty()).then(|| code_block("", &lines.join("\n")));

@@ -6,10 +6,13 @@
 
 use super::block::Block;
 use super::counterexample::Counterexample;
-use crate::document::{FaultRow, FindingKind, Ground, GroupRow, Outcome, Results, Subject, UnknownRow};
+use crate::document::{
+    FaultRow, FindingKind, Ground, GroupRow, Outcome, REMARK_CHARS_MAX, Results, Subject, UnknownRow,
+};
 use crate::text::{count, counted, fault, line, stretch, visible};
 use checker::Model;
 use evidence::{Rule, table};
+use std::path::Path;
 
 const CRASHES_MAX: usize = 3;
 const ERRORS_MAX: usize = 3;
@@ -119,7 +122,10 @@ pub fn groups<'a>(results: &Results, directory: Option<&str>) -> Vec<Block<'a>> 
     );
     let item = |(number, row): (usize, &GroupRow)| (format!("{number}."), row.description());
     let list = Block::List(title, (1..).zip(results.listed_groups()).map(item).collect());
-    let commands = directory.into_iter().flat_map(|it| results.group_commands(it));
+    // The run's own steps are shrunk already, so the second group is the better example.
+    let example = directory.and_then(|it| results.group_commands(Path::new(it)).take(2).last());
+    let purposes = ["To shrink any of these files:", "Then, to write its bug report:"];
+    let commands = purposes.into_iter().zip(example.into_iter().flatten());
     let commands = commands.map(|(purpose, words)| Block::Command(purpose.to_owned(), words));
     std::iter::once(list).chain(commands).collect()
 }
@@ -333,7 +339,10 @@ pub fn notes(results: &Results) -> Block<'_> {
     if results.verdict == Outcome::Valid && !results.is_step_replay() && !is_foreign {
         notes.extend(evidence::not_applicable(&results.coverage.evidence));
     }
-    let remarks = results.remarks.iter().map(|remark| line(remark));
+    let remarks = results
+        .remarks
+        .iter()
+        .map(|remark| visible(remark, REMARK_CHARS_MAX));
     let notes = notes.iter().map(|note| visible(note, usize::MAX));
     let others = results.group_limit_sentences().into_iter();
     Block::Text(others.chain(notes).chain(remarks).collect())

@@ -5,9 +5,11 @@
 use super::block::Block;
 use super::counterexample::OperationLine;
 use super::summary;
+use crate::commands;
 use crate::document::{Outcome, Results, STEPS_FILE, STREAM_TITLES, StreamRow};
 use crate::text::{columns, line, wrap, wrap_command};
 use evidence::Failure;
+use std::path::Path;
 
 /// How to print the summary.
 #[derive(Clone, Copy, Debug)]
@@ -244,17 +246,16 @@ impl Screen {
             self.labelled("replays", &replays.sentence());
         }
         let Some(run) = &results.run else { return };
-        let replay = ["replay", directory, "--times", "10"].map(str::to_owned);
+        let replay = |has_steps| commands::replay(Path::new(directory), has_steps);
         if results.stepped_finding().is_some() && results.files.contains_key("steps") {
             self.labelled(
                 "steps",
                 &format!("{directory}/{STEPS_FILE}, which --schedule plays again"),
             );
-            // Steps are deterministic, so one replay is enough.
-            self.command("replay", &replay[..2]);
+            self.command("replay", &replay(true));
         } else if results.verdict == Outcome::Invalid && results.replays.is_none() && run.replay_of.is_none()
         {
-            self.command("replay", &replay);
+            self.command("replay", &replay(false));
         }
         self.command("again", typed.unwrap_or(&run.argv));
     }

@@ -30,6 +30,9 @@ pub struct RunRow {
     pub seed: Option<u64>,
     /// Requested kinds of timed faults.
     pub nemesis: Vec<String>,
+    /// Requested kinds of fault in stepped rounds, which are none for a step file. Absent without such rounds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stepped_faults: Option<Vec<String>>,
     /// Start time in UTC, as in RFC 3339.
     pub started_at: String,
     /// Verdict of the run; null if it has none yet.
@@ -39,7 +42,7 @@ pub struct RunRow {
     pub failure: Option<Failure>,
     /// Reason for the verdict, or the run's state if it has no verdict.
     pub sentence: String,
-    /// Number of operations.
+    /// Number of operations. This and the duration are 0 until the run has a verdict.
     pub operations: usize,
     /// Length of the stepped rounds and the main phase.
     pub duration_s: f64,
@@ -93,6 +96,11 @@ impl VerdictFilter {
 }
 
 impl RunRow {
+    /// The requested kinds of fault, timed or stepped. A kind may occur twice.
+    pub(crate) fn faults(&self) -> impl Iterator<Item = &String> {
+        self.nemesis.iter().chain(self.stepped_faults.iter().flatten())
+    }
+
     /// The verdict as people read it, or `-` if the run has none.
     pub fn label(&self) -> &'static str {
         self.verdict.map_or("-", |it| it.label(self.failure))
@@ -106,8 +114,8 @@ impl RunFilter {
         let nemesis = self.nemesis.as_deref();
         system.is_none_or(|system| row.system == system || row.name == system)
             && nemesis.is_none_or(|kind| match kind {
-                "none" => row.nemesis.is_empty(),
-                kind => row.nemesis.iter().any(|requested| requested == kind),
+                "none" => row.nemesis.is_empty() && row.stepped_faults.is_none(),
+                kind => row.faults().any(|requested| requested == kind),
             })
             && self
                 .verdict
@@ -188,6 +196,10 @@ fn row_of(id: &str, info: Option<&RunInfo>, results: Option<&Results>, run: &Run
         nemesis: info.map_or_else(Vec::new, |info| {
             info.nemesis.iter().map(|kind| visible(kind, 40)).collect()
         }),
+        stepped_faults: results
+            .and_then(|it| it.stepped_rounds)
+            .and(info)
+            .map(RunInfo::stepped_faults),
         started_at: info.map_or_else(String::new, |info| visible(&info.started_at, 40)),
         verdict: results.map(|results| results.verdict),
         failure: results.and_then(Results::failure),

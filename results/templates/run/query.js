@@ -1,6 +1,6 @@
 // The search: `key:147 f:propose type:unknown client:3 node:n4 value:42 t:31..32 lat:>100ms`, and
 // bare words, which match values, errors and functions. All terms must match. `a,b` matches either,
-// `-` negates a term, and quotes keep "two words" together.
+// `-` negates a term, and quotes keep "two words" or "a,b" together.
 
 const FIELDS = ["key", "f", "type", "client", "process", "node", "value", "t", "lat", "op"];
 
@@ -11,26 +11,24 @@ function parseQuery(text, run, format) {
   const complaints = [];
   for (const [, minus, field, quoted, bare] of text.matchAll(/(-?)(?:([a-z]+):)?(?:"([^"]*)"?|(\S+))/gi)) {
     const value = quoted ?? bare;
-    const term = field === undefined ? freeText(value, run, format) : fieldTerm(field.toLowerCase(), value, run, format);
+    const term = field === undefined ? freeText(value, run, format) : fieldTerm(field.toLowerCase(), value, run, format, quoted !== undefined);
     if (typeof term === "string") complaints.push(term);
     else terms.push(minus ? (i) => !term(i) : term);
   }
   return { holds: (i) => terms.every((term) => term(i)), complaint: complaints.join("; "), isEmpty: terms.length === 0 };
 }
 
-function fieldTerm(field, text, { scene, operations }, format) {
-  const wanted = text.split(",");
+function fieldTerm(field, text, { scene, operations }, format, isQuoted = false) {
+  const wanted = isQuoted ? [text] : text.split(",");
   const indicesOf = (names) => new Set(names.flatMap((name, index) => (wanted.includes(name) ? [index] : [])));
   switch (field) {
     case "key": {
-      const codes = codesOf(wanted, scene);
+      const ownNames = scene.shortKeys.flatMap(([short, own]) => (wanted.includes(short) ? [own] : []));
+      const codes = codesOf([...wanted, ...ownNames], scene);
       const keys = new Set(scene.keys.flatMap((code, index) => (codes.has(code) ? [index] : [])));
       return (i) => keys.has(operations.key[i]);
     }
-    case "value": {
-      const codes = codesOf(wanted, scene);
-      return (i) => codes.has(operations.output[i]) || codes.has(operations.input[i]);
-    }
+    case "value": return hasValue(codesOf(wanted, scene), operations);
     case "f": {
       const functions = indicesOf(scene.functions);
       return functions.size ? (i) => functions.has(operations.f[i]) : `unknown function “${text}”; use ${scene.functions.join(", ")}`;
@@ -75,14 +73,21 @@ function codesOf(wanted, scene) {
   return codes;
 }
 
+// An operation has "no value" only if it is a successful read that returned none.
+function hasValue(codes, { input, output, outcome }) {
+  const isWanted = (code) => code !== 0 && codes.has(code);
+  return (i) => isWanted(output[i]) || isWanted(input[i]) || (codes.has(0) && outcome[i] === 0 && output[i] === 0 && input[i] === 0);
+}
+
 function freeText(word, { scene, operations }, format) {
   const lower = word.toLowerCase();
   const has = (text) => text.toLowerCase().includes(lower);
   const texts = new Set(scene.texts.flatMap((text, index) => (has(text) ? [index] : [])));
   const functions = new Set(scene.functions.flatMap((name, index) => (has(name) ? [index] : [])));
   const codes = codesOf([word], scene);
-  const isValue = (code) => codes.has(code) || (code % 2 === 0 && texts.has(code / 2 - 1));
-  return (i) => isValue(operations.output[i]) || isValue(operations.input[i]) || functions.has(operations.f[i]) ||
+  texts.forEach((index) => codes.add((index + 1) * 2));
+  const isValue = hasValue(codes, operations);
+  return (i) => isValue(i) || functions.has(operations.f[i]) ||
     (operations.error[i] > 0 && texts.has(operations.error[i] - 1));
 }
 

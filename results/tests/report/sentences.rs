@@ -59,7 +59,7 @@ fn a_failing_run_has_the_same_headline_in_every_format() {
         "No order of A and B is legal, whatever the other operations did. Each is needed",
         "A completed 386 ms",
         "client 3",
-        "NOT LINEARIZABLE",
+        r##"NOT <a class="term" href="#term-linearizable">"##,
     ] {
         assert!(page.contains(words), "{words}");
     }

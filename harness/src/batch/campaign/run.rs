@@ -252,9 +252,12 @@ fn move_run(directory: &Path, campaign_directory: &Path, results: Option<&Result
     let run = Store::at(directory).find("latest").ok()?;
     match adopt(&run, directory, campaign_directory) {
         Ok(moved) => {
-            // The run's summaries contain its directory. If rewriting them fails, they are merely out of
-            // date.
+            // The run's summaries contain its directory, and so do the commands in the report of a finding. If
+            // rewriting them fails, they are merely out of date.
             let _ = results.map(|results| ci::write_files(results, &moved));
+            if results.is_some_and(|it| it.conclusion.headline().is_some()) {
+                let _ = crate::analysis::check_again(&moved).and_then(|it| it.write_report(&moved));
+            }
             let name = moved.path().strip_prefix(campaign_directory).ok()?;
             Some(name.display().to_string())
         }

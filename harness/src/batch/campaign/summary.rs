@@ -9,7 +9,7 @@ use crate::ui::table::{WIDTH_MAX, for_terminal, in_markdown};
 use results::Outcome;
 use results::document::verdicts;
 use results::markdown::{cell, code, fenced, prose};
-use results::text::{command, count, counted, line, listed, rate, visible};
+use results::text::{count, counted, line, listed, rate, visible};
 
 /// Maximum number of violations in Markdown, which has a size limit on CI servers.
 const FINDINGS_MAX: usize = 20;
@@ -226,7 +226,12 @@ pub fn size(run: &SmallestRun) -> String {
     let operations = run.operations.map_or(String::new(), |operations| {
         counted(operations, "operation") + ", "
     });
-    format!("{operations}{}, seed {}", counted(run.faults, "fault"), run.seed)
+    // The steps have the faults of a stepped round.
+    let faults = match run.steps {
+        Some(_) => "a stepped round".to_owned(),
+        None => counted(run.faults, "fault"),
+    };
+    format!("{operations}{faults}, seed {}", run.seed)
 }
 
 fn report(run: &SmallestRun) -> Option<String> {
@@ -244,7 +249,7 @@ fn features(finding: &Finding) -> Option<String> {
 }
 
 pub fn repeat(run: &SmallestRun) -> String {
-    format!("harness {}", visible(&command(&run.command), 2000))
+    results::commands::typed(&run.command)
 }
 
 /// The runs without a verdict, except runs with a crash or a stall, which are listed among the findings.

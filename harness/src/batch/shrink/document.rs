@@ -7,7 +7,7 @@ use super::case::Case;
 use super::failure::Failure;
 use super::rate::Sample;
 use super::search::Verdict;
-use results::text::{command, counted, visible};
+use results::text::{counted, visible};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -287,7 +287,7 @@ impl Document {
                 .as_ref()
                 .map(|path| format!(" run      {path}")),
         );
-        lines.push(format!(" again    harness {}", command(&smallest.argv)));
+        lines.push(format!(" again    {}", results::commands::typed(&smallest.argv)));
         if self.ended_early.as_deref() == Some("budget") {
             lines.push(
                 " note     the budget ended the search; a longer --budget may find a smaller case".to_owned(),

@@ -164,6 +164,10 @@ async fn run_file(
     State(state): State<AppState>,
     UrlPath((name, id, path)): UrlPath<(String, String, String)>,
 ) -> Response {
+    // The report links to this directory, whose files are listed on the run's page.
+    if path == "nodes" {
+        return Redirect::to("./#files").into_response();
+    }
     send(move || {
         let found = find(&state.store, &name, &id)?;
         files::open(&found.row.path, &path)

@@ -9,12 +9,12 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::symlink;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-struct Server {
+pub struct Server {
     child: Child,
-    address: String,
+    pub address: String,
 }
 
 impl Drop for Server {
@@ -32,7 +32,10 @@ struct Answer {
 
 impl Server {
     fn start(place: &Place) -> Server {
-        let mut command = place.command(&["serve", "--port", "0"]);
+        Server::of(place.command(&["serve", "--port", "0"]))
+    }
+
+    pub fn of(mut command: Command) -> Server {
         let mut child = command
             .stdout(Stdio::piped())
             .stderr(Stdio::null())

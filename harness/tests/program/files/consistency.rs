@@ -83,7 +83,7 @@ fn a_run_remembers_its_consistency_model() {
         assert_eq!(results["reason"]["code"], "consistency.not-sequential");
     };
     assert_stored();
-    assert!(place.read("report.html").contains("NOT SEQUENTIALLY CONSISTENT"));
+    assert!(place.read("report.html").contains(">SEQUENTIALLY CONSISTENT<"));
     assert!(!place.expect(1, "check latest").contains("stored verdict"));
     assert!(
         place

@@ -38,7 +38,8 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
     let page = place.read("report.html");
     let page = page.replace("<a class=\"term\" href=\"#term-decree\">decrees</a>", "decrees");
     assert!(
-        page.contains(results["reason"]["sentence"].as_str().unwrap()) && !page.contains("NOT LINEARIZABLE")
+        page.contains(results["reason"]["sentence"].as_str().unwrap())
+            && !page.contains("NOT <a class=\"term\"")
     );
     for file in [
         "report.html",
@@ -106,7 +107,10 @@ fn a_planted_bug_is_found_and_its_counterexample_can_be_checked_alone() {
     let alone = place.run(&["check", core.to_str().unwrap()]);
     assert_eq!(alone.status.code(), Some(1), "{}{}", out(&alone), err(&alone));
     let page = fs::read_to_string(place.latest().join("report.html")).unwrap();
-    assert!(page.contains("NOT LINEARIZABLE") && page.contains("Why no order works"));
+    assert!(
+        page.contains(r##"NOT <a class="term" href="#term-linearizable">"##)
+            && page.contains("Why no order works")
+    );
     let started = &format!("The nodes were started with --bug {CERTAIN_BUG}.");
     // The page has markup between the words.
     let page = page.replace("<span class=\"word\">", "").replace("</span>", "");

@@ -93,6 +93,14 @@ impl ViolationRow {
         core.any(|member| member.start_ns > 0 || member.end_ns.is_some_and(|end_ns| end_ns > 0))
     }
 
+    /// The details without the [`expectation`](Self::expectation).
+    pub fn details(&self) -> impl Iterator<Item = &String> {
+        let expectation = self.expectation();
+        self.detail
+            .iter()
+            .filter(move |it| Some(*it) != expectation.as_ref())
+    }
+
     /// The violated rule as a sentence: `Expected: a decree is decided once.`
     pub fn expectation(&self) -> Option<String> {
         self.expected.as_deref().map(checker::expectation)

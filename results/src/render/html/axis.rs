@@ -122,7 +122,14 @@ impl Axis {
 
     /// Draws the ticks below a plot.
     pub fn draw_ticks(&self, svg: &mut Svg, bottom: f64) {
-        self.draw_labelled_ticks(svg, bottom, self.ticks(82.0));
+        // Times since 1970 have long labels.
+        let chars = self
+            .ticks(82.0)
+            .iter()
+            .map(|(_, label)| label.len())
+            .max()
+            .unwrap_or(0);
+        self.draw_labelled_ticks(svg, bottom, self.ticks((chars as f64 * 8.0).max(82.0)));
     }
 
     pub fn draw_labelled_ticks(&self, svg: &mut Svg, bottom: f64, ticks: Vec<(u64, String)>) {

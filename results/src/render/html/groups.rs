@@ -1,19 +1,17 @@
 //! The section about the groups of similar findings. Their rounds are not shrunk, so each trace is a text, and no diagram.
 
 use super::stepped::styled_lines;
+use crate::commands::typed;
 use crate::document::groups::{GroupRow, UNCONFIRMED};
 use crate::document::{Results, shown_trace};
 use crate::highlight::span::StyledSpan;
 use crate::run::Run;
 use crate::story::Story;
-use crate::text::{command, visible};
 
 /// The section's content.
 pub struct GroupsView<'a> {
     pub title: String,
     pub groups: Vec<GroupView<'a>>,
-    /// Purposes and commands, for the run's directory.
-    pub commands: Vec<(&'static str, String)>,
 }
 
 pub struct GroupView<'a> {
@@ -22,6 +20,8 @@ pub struct GroupView<'a> {
     pub doubt: &'static str,
     /// Whether the page's diagram shows the first finding.
     pub has_diagram: bool,
+    /// The commands that shrink the first finding, and then export it. `None` without the run's directory.
+    pub commands: Option<[String; 2]>,
     /// `None` if the page has a diagram instead, or the trace's file is unusable.
     pub trace: Option<TraceView>,
 }
@@ -41,17 +41,21 @@ pub fn groups<'a>(run: &Run<'_>, results: &'a Results) -> Option<GroupsView<'a>>
             row,
             doubt: if row.is_confirmed() { "" } else { UNCONFIRMED },
             has_diagram,
+            commands: None,
             trace: if has_diagram { None } else { trace(run, row) },
         }
     };
-    let groups = Vec::from_iter(results.listed_groups().iter().map(view));
-    let commands = results.group_commands(".").into_iter();
-    let typed =
-        |(purpose, words): (_, Vec<String>)| (purpose, format!("harness {}", visible(&command(&words), 300)));
+    let mut groups = Vec::from_iter(results.listed_groups().iter().map(view));
+    let commands = run
+        .directory
+        .into_iter()
+        .flat_map(|it| results.group_commands(it));
+    for (group, commands) in groups.iter_mut().zip(commands) {
+        group.commands = Some(commands.map(|words| typed(&words)));
+    }
     (!groups.is_empty()).then(|| GroupsView {
         title: results.groups_title(),
         groups,
-        commands: commands.map(typed).collect(),
     })
 }
 

@@ -34,6 +34,8 @@ pub struct ViewContext<'a> {
     pub violations: &'a [EmbeddedViolation<'a>],
     /// The unit of the axis, if the times are [positions](super::untimed).
     pub axis_unit: Option<&'static str>,
+    /// Further names of keys, each with the key's own name.
+    pub short_keys: Vec<[String; 2]>,
 }
 
 /// A violation as the interactive view shows it.

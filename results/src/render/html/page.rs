@@ -26,7 +26,7 @@ use crate::document::{Certainty, CrashRow, FindingKind, Ground, Results, RunInfo
 use crate::highlight::palette::Palette;
 use crate::highlight::span::{StyledSpan, styled};
 use crate::run::Run;
-use crate::text::{command, count, counted, line, noun, visible};
+use crate::text::{count, counted, line, noun, visible};
 use ::evidence::coverage::Coverage;
 use askama::Template;
 use checker::Analysis;
@@ -66,6 +66,8 @@ struct Page<'a> {
     /// False if there are neither operations nor an analysis, which hides the overview, coverage and checks.
     has_operations: bool,
     has_times: bool,
+    /// False if the run has only stepped rounds, in which the harness decides the times and the overlap of operations.
+    is_timed: bool,
     /// Whether another tool wrote the history, so that it may have had faults which the file does not show.
     is_foreign: bool,
     scope: Option<Scope>,
@@ -164,12 +166,13 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
         faults: &faults,
         violations: &embedded,
         axis_unit,
+        short_keys: short_keys(history, results, found),
     };
     Page {
         data,
         results,
         argv: run.map(RunInfo::argv_without_redact),
-        stepped: stepped(results),
+        stepped: stepped(data, results),
         groups: groups(data, results),
         violations: shapes.shown.iter().map(view).collect(),
         others,
@@ -181,6 +184,7 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
         has_evidence: data.analysis.is_some() && found.is_empty(),
         has_operations: !history.operations.is_empty() || data.analysis.is_some(),
         has_times: axis_unit.is_none(),
+        is_timed: !results.is_only_stepped(),
         is_foreign: history.header.is_none() && run.is_none(),
         scope: Scope::new(results),
         glossary: Glossary::default(),
@@ -195,6 +199,15 @@ fn page<'a>(data: &'a Run<'a>, results: &'a Results) -> Page<'a> {
             results.report_max_ops.or_else(|| run?.report_max_ops()),
         ),
     }
+}
+
+/// The short name that the steps have for the violated key, with the key that the history has.
+fn short_keys(history: &History, results: &Results, found: &[checker::Violation]) -> Vec<[String; 2]> {
+    let pairs = results.stepped_violation().zip(found.first()).into_iter();
+    let names = pairs.filter_map(|(row, found)| {
+        Some([row.key.as_str()?, &history.key_name(found.key)].map(|it| visible(it, 80)))
+    });
+    names.collect()
 }
 
 /// Adds the nodes that only faults name, as in Jepsen's files, so that the overview has lanes for them.
@@ -250,12 +263,11 @@ impl Page<'_> {
         let details = match results.ground() {
             // The page lists the failed rules, which precede the last detail.
             Ground::MissingEvidence => Vec::from_iter(results.reason.detail.last()),
-            // The counterexample has the violated rule.
+            // The tab of the counterexample has its own sentences.
             Ground::Finding(_) | Ground::Evidence | Ground::Error => {
-                let shown = results.steps_violation.iter().chain(results.violations.first());
-                let rules = Vec::from_iter(shown.filter_map(|row| row.expectation()));
+                let own = results.first_violation().map_or(&[][..], |row| &row.detail);
                 let details = results.reason.detail.iter();
-                details.filter(|it| !rules.contains(it)).collect()
+                details.filter(|it| !own.contains(it)).collect()
             }
         };
         let details = details.into_iter().map(|sentence| visible(sentence, 600));

@@ -7,11 +7,12 @@ mod draw;
 mod layout;
 mod shapes;
 
+use crate::commands::{replay, typed};
 use crate::document::Results;
 use crate::document::STEPS_FILE;
 use crate::document::phases::SHRINK;
 use crate::highlight::span::StyledSpan;
-use crate::text::visible;
+use crate::run::Run;
 
 /// The diagram of a Paxos with so many steps fits on the first screen, unless the main events stand above it.
 const SHORT_ROUND_STEPS: usize = 20;
@@ -38,11 +39,11 @@ pub struct SteppedView {
 }
 
 /// `None` if the run has no stepped round.
-pub fn stepped(results: &Results) -> Option<SteppedView> {
+pub fn stepped(data: &Run<'_>, results: &Results) -> Option<SteppedView> {
     let story = results.story()?;
     let diagram = layout::diagram(&story);
     let has_file = results.files.values().any(|file| file == STEPS_FILE);
-    let run = results.run.as_ref().filter(|_| has_file);
+    let run = data.directory.filter(|_| has_file);
     let outcome = if story.trace.has_finding() {
         ""
     } else {
@@ -65,9 +66,7 @@ pub fn stepped(results: &Results) -> Option<SteppedView> {
     Some(SteppedView {
         title: results.story_title(&story),
         subtitle: format!("{}{outcome}", story.size()),
-        command: run.map_or(String::new(), |run| {
-            format!("harness replay {}", visible(&run.id, 60))
-        }),
+        command: run.map_or(String::new(), |run| typed(&replay(run, true))),
         explanation: story.explanation(),
         unexplained: story.unexplained(),
         has_red_bars: story

@@ -118,7 +118,9 @@ fn every_document_lists_each_group_with_its_count_first_round_and_files() {
             "harness shrink ",
             "harness export issue ",
         ] {
-            assert!(text.contains(part), "{part}: {text}");
+            // The page has an element for each word of a command.
+            let words = text.replace("</span> <span class=\"word\">", " ");
+            assert!(words.contains(part), "{part}: {text}");
         }
         assert!(
             !text.contains("Also found") && !text.contains("same bug"),

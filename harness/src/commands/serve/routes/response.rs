@@ -9,8 +9,9 @@ use axum::response::{IntoResponse, Response};
 pub const OWN_PAGES: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; \
                              img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 /// Content security policy for pages in the store, which are untrusted. The `sandbox` directive gives them a
-/// unique origin, so their scripts can reach neither other pages nor this server.
-pub const STORED_PAGES: &str = "sandbox allow-scripts allow-downloads; default-src 'none'; style-src \
+/// unique origin, so their scripts can reach neither other pages nor this server. Their forms work within the page, and
+/// `form-action` keeps them from being sent.
+pub const STORED_PAGES: &str = "sandbox allow-scripts allow-forms allow-downloads; default-src 'none'; style-src \
                                 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:; form-action \
                                 'none'; base-uri 'none'; frame-ancestors 'none'";
 

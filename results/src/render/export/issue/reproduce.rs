@@ -94,10 +94,7 @@ pub(super) fn command_section(
     } else {
         ", and the files at the end of this report"
     };
-    let typed = format!(
-        "harness {}",
-        visible(&command(&redaction.arguments(&repetition.argv)), 2_000)
-    );
+    let typed = crate::commands::typed(&redaction.arguments(&repetition.argv));
     Some(format!(
         "**To run it,** use `harness` {version}, which starts the nodes and injects the faults{files}:\n\n{}",
         fenced(&typed)

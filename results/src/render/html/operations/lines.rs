@@ -1,4 +1,4 @@
-//! Assigns operations to the lines of the drawing: one line per client, or shared lines if there are too many
+//! Assigns operations to the lines of the drawing: one line per active client, or shared lines if there are too many
 //! clients.
 
 use history::History;
@@ -27,7 +27,7 @@ pub fn lines(history: &History, numbers: &[u32]) -> Lines {
         *seen = Some(seen.map_or(node, |before| before.filter(|_| before == node)));
     }
     let node = |client: usize| nodes[client].flatten();
-    let mut order: Vec<usize> = (0..clients).collect();
+    let mut order = Vec::from_iter((0..clients).filter(|client| nodes[*client].is_some()));
     order.sort_by_key(|client| (node(*client).unwrap_or(u16::MAX), *client));
     let mut line_of = vec![0u16; clients];
     for (line, client) in order.iter().enumerate() {

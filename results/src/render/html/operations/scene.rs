@@ -82,6 +82,7 @@ pub fn scene(
         "onAndOff": periods(&view_context.coverage.quorum_on_and_off),
         "violations": view_context.violations.iter().map(violation).collect::<Vec<_>>(),
         "keys": keys,
+        "shortKeys": view_context.short_keys,
         "texts": strings.into_list(),
         "columns": columns.columns.iter().map(|column| json!([column.name, column.bytes.len()])).collect::<Vec<_>>(),
     });

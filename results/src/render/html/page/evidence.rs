@@ -79,7 +79,7 @@ pub fn peak(history: &History, coverage: &Coverage, window: &Window) -> Option<(
             best = Some((ends.len(), operation.start_ns, operation.key));
         }
     }
-    let (concurrent, at_ns, key) = best.filter(|_| history.has_times())?;
+    let (concurrent, at_ns, key) = best.filter(|_| history.has_times() && !window.has_steps)?;
     let active = coverage.faults.iter().filter(|span| {
         let active = span.active_ns(u64::MAX);
         active.is_some_and(|(start, end)| (start..end).contains(&at_ns))

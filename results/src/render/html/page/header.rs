@@ -49,21 +49,28 @@ pub fn command_lines(argv: &[String]) -> Vec<String> {
     let mut lines = vec!["harness".to_owned()];
     for word in argv {
         let last = lines.last_mut().expect("there is a first line");
+        let quoted = text::command(std::slice::from_ref(word));
         if word.starts_with("--") || last.starts_with("  ") && last.trim().contains(' ') {
-            lines.push(format!("  {word}"));
+            lines.push(format!("  {quoted}"));
         } else {
             last.push(' ');
-            last.push_str(word);
+            last.push_str(&quoted);
         }
     }
-    lines.iter().map(|line| visible(line, 120)).collect()
+    lines.iter().map(|line| visible(line, 8_000)).collect()
 }
 
 /// The tiles, in the order of the page.
 pub fn tiles(data: &Run<'_>, results: &Results) -> Vec<Tile> {
     let is_foreign = data.history.header.is_none() && results.run.is_none();
     let mut tiles = Vec::from_iter((!is_foreign || data.history.has_times()).then(|| duration(results)));
-    tiles.extend([operations(results), objects(data, results), clients(data)]);
+    tiles.extend([operations(results), objects(data, results)]);
+    // A search chooses its own callers.
+    tiles.push(if results.is_only_stepped() {
+        Tile::new("Nodes", count(data.history.nodes.len()), String::new())
+    } else {
+        clients(data)
+    });
     match results.stepped_rounds.filter(|_| results.is_only_stepped()) {
         Some(rounds) => tiles.push(Tile::new("Stepped rounds", count(rounds), String::new())),
         None if is_foreign => tiles.extend((!data.coverage.faults.is_empty()).then(|| faults(data))),

@@ -31,7 +31,9 @@ pub fn outputs(history: &History, on_object: &[&Operation], palette: &Palette<'_
     let row = |(index, node): (usize, &String)| {
         let served = on_object
             .iter()
-            .filter(|it| usize::from(it.node) == index && it.outcome == Outcome::Ok);
+            .filter(|it| usize::from(it.node) == index && it.outcome == Outcome::Ok)
+            // An update without a result says nothing about the object.
+            .filter(|it| it.input.is_null() || !it.output.is_null());
         let outputs = Vec::from_iter(served.map(|it| history.values.json(it.output)));
         let times = |value: &str| outputs.iter().filter(|output| *output == value).count();
         let sum = |index: usize| {

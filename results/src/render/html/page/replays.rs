@@ -1,18 +1,20 @@
 //! The replay results shown beside a run's command: how often the violation recurred.
 
+use crate::commands::{replay, typed};
 use crate::document::replays::Replays;
 use crate::document::{Outcome, Results};
-use crate::text::{self, count, counted};
+use crate::run::Run;
+use crate::text::{count, counted};
 
 /// Maximum number of squares. More replays are summarised by the sentence alone.
 const SQUARES_MAX: usize = 40;
 
 /// The command that replays a run. `None` if there is no violation to reproduce, or the run is a replay.
-pub fn command(results: &Results) -> Option<String> {
-    let run = results.run.as_ref()?;
-    let argv = ["replay", run.id.as_str(), "--times", "10"].map(str::to_owned);
-    let is_reproducible = results.conclusion.headline().is_some() && run.replay_of.is_none();
-    is_reproducible.then(|| format!("harness {}", text::command(&argv)))
+pub fn command(data: &Run<'_>, results: &Results) -> Option<String> {
+    let is_reproducible =
+        results.conclusion.headline().is_some() && results.run.as_ref()?.replay_of.is_none();
+    let directory = data.directory.filter(|_| is_reproducible)?;
+    Some(typed(&replay(directory, results.stepped_finding().is_some())))
 }
 
 pub fn sentence(results: &Results, replays: &Replays) -> String {

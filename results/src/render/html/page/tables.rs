@@ -87,14 +87,20 @@ pub fn versions(mix: &VersionMixRow) -> [String; 3] {
 
 /// Figures with their descriptions, below the table of faults.
 pub fn figures(results: &Results, coverage: &Coverage) -> Vec<(String, String)> {
+    let is_whole = coverage.main.total() == coverage.operations.total();
+    let whole = if is_whole {
+        "operations".to_owned()
+    } else {
+        format!("the main phase's {}", counted(coverage.main.total(), "operation"))
+    };
     let mut figures = vec![
         (
-            format!("{:.0} %", coverage.overlap_share * 100.0),
-            "of operations overlapped another on the same object".to_owned(),
+            format!("{:.0} %", results.coverage.overlap_share * 100.0),
+            format!("of {whole} overlapped another on the same object"),
         ),
         (
-            format!("{:.1} %", coverage.unknown_share * 100.0),
-            "of operations have an unknown outcome; each one weakens the check".to_owned(),
+            format!("{:.1} %", results.coverage.unknown_share * 100.0),
+            format!("of {whole} have an unknown outcome; each one weakens the check"),
         ),
     ];
     if let Some(latency) = &results.ops.latency_ms {
@@ -114,6 +120,29 @@ pub fn figures(results: &Results, coverage: &Coverage) -> Vec<(String, String)> 
         ));
     }
     figures
+}
+
+/// The figures of a run that has only stepped rounds.
+pub fn search(results: &Results) -> Vec<(&'static str, String)> {
+    let mut rows = Vec::from_iter(results.stepped_rounds.map(|it| ("Stepped rounds", count(it))));
+    let faults = results
+        .run
+        .as_ref()
+        .map(RunInfo::stepped_faults)
+        .unwrap_or_default();
+    rows.extend((!faults.is_empty()).then(|| ("Faults of the search", names(&faults))));
+    if let Some(trace) = &results.steps {
+        let elapsed_ms = trace
+            .steps
+            .iter()
+            .fold(0u64, |sum, it| sum.saturating_add(it.elapsed_ms));
+        let time = stretch(elapsed_ms.saturating_mul(1_000_000));
+        rows.push((
+            "The round above",
+            format!("{} in {time} of virtual time", counted(trace.steps.len(), "step")),
+        ));
+    }
+    rows
 }
 
 /// The CSS class and the symbol for the verdict of a check.
@@ -185,6 +214,7 @@ pub fn environment(run: &RunInfo, results: &Results) -> Vec<(&'static str, Strin
     };
     let mut rows = vec![
         ("System under test", system(run, results.system.as_ref())),
+        ("Executable", executable(results.system.as_ref())),
         ("Started by", visible(&run.command.join(" "), 300)),
         ("Nodes", format!("{}, one process each", names(&run.nodes))),
         ("Network", network(&machine.network)),
@@ -197,14 +227,20 @@ pub fn environment(run: &RunInfo, results: &Results) -> Vec<(&'static str, Strin
     rows
 }
 
-/// The system and its version: `paxos · harness 0.1.0 · SHA-256 9f41c07e1122…`.
+/// The system and its version: `paxos · harness 0.1.0`.
 fn system(run: &RunInfo, known: Option<&SystemRow>) -> String {
     let version = known.and_then(|system| system.version.as_ref());
-    let digest = known.and_then(|system| system.sha256.as_ref());
     let mut parts = vec![visible(&run.system, 60)];
     parts.extend(version.map(|version| visible(version, 60)));
-    parts.extend(digest.map(|digest| format!("SHA-256 {}", visible(digest, 12))));
     parts.join(" · ")
+}
+
+/// The file that the nodes execute, which for a script is its interpreter: `/usr/bin/python3.11 · SHA-256 9f41c07e1122…`.
+fn executable(known: Option<&SystemRow>) -> String {
+    match known.and_then(|it| it.program.as_ref().zip(it.sha256.as_ref())) {
+        Some((path, digest)) => format!("{} · SHA-256 {}", visible(path, 200), visible(digest, 12)),
+        None => "unknown".to_owned(),
+    }
 }
 
 /// Version and commit of the harness, and the seed: `0.4.0 (a41c9e2) · seed 7`.

@@ -249,7 +249,9 @@ fn counts(history: &History, on_object: &[&Operation], row: &ViolationRow) -> Ve
         matching.count()
     };
     let ok = number(&|operation| operation.outcome == Outcome::Ok);
-    let nothing = number(&|operation| operation.outcome == Outcome::Ok && operation.output.is_null());
+    let nothing = number(&|operation| {
+        operation.outcome == Outcome::Ok && operation.input.is_null() && operation.output.is_null()
+    });
     let unknown = number(&|operation| operation.outcome == Outcome::Info);
     let unknown = match unknown {
         0 => "none".to_owned(),
@@ -268,7 +270,10 @@ fn counts(history: &History, on_object: &[&Operation], row: &ViolationRow) -> Ve
     let reads = number(&|operation| operation.input.is_null());
     let others = count(on_object.len() - reads);
     vec![
-        ("Returned a value", count(ok - nothing)),
+        (
+            "Returned a value",
+            count(number(&|it| it.outcome == Outcome::Ok && !it.output.is_null())),
+        ),
         (
             "Returned no value",
             format!("{} ({})", count(nothing), text::nothing(history)),
