@@ -158,7 +158,7 @@ pub struct RunArgs {
     pub readers: Option<Concurrency>,
 
     /// Duration of the stepped rounds and the main phase together, without the start and the final reads: 60, 90s, 5m.
-    /// The last round may add 10 s, and findings 2 minutes; `harness docs steps` has the longest duration
+    /// The last round may add 10 s, and findings 2 minutes; `harness docs search` has the longest duration
     #[arg(long, value_name = "DUR", default_value = "60", value_parser = parse_duration, help_heading = "Load")]
     pub time_limit: Duration,
 

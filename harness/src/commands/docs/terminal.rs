@@ -98,8 +98,8 @@ mod tests {
                 "`[node]` (`harness docs descriptor`, section \"Nodes\")",
             ),
             (
-                "[files](#step-files), [limits](#limits)",
-                "files (section \"Step files\"), limits",
+                "[saves](#held-saves), [limits](#limits)",
+                "saves (section \"Held saves\"), limits",
             ),
             ("[notes](../../checker/faults.md)", "notes (`checker/faults.md`)"),
             ("![A run](../run.png)", "A run (`docs/run.png`)"),

@@ -277,7 +277,7 @@ impl<'a> Nodes<'a> {
         for (node, name) in self.cluster.nodes().iter().enumerate() {
             if let Some(source) = self.clocks.unserved_source(node) {
                 return Err(Interruption::Failed(format!(
-                    "{name} uses {source}, whose time cannot be stopped (`harness docs steps`)"
+                    "{name} uses {source}, whose time cannot be stopped (`harness docs virtual-time`)"
                 )));
             }
         }
