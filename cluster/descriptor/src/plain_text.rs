@@ -28,6 +28,7 @@ const KEYS: &[(&str, Supported)] = &[
     ("workload.calls", Supported::Nothing),
     ("answers.value", Supported::Result),
     ("answers.match", Supported::Request),
+    ("answers.each", Supported::Request),
     ("answers.where", Supported::Request),
     ("answers.error", Supported::Request),
     ("answers.revision", Supported::Request),
@@ -239,7 +240,9 @@ fn check_text(text: &Text<'_>) -> Result<(), Invalid> {
     for (start, name) in names_in(text).filter(|(_, name)| !is_supported(name)) {
         // PostgreSQL writes arrays and JSON paths as '{value}'.
         let is_array = is_sql && text[..start].ends_with('\'') && AddressVariable::named(name).is_none();
-        if (placeholders::exists(name) || is_pointer && key != "answers.match") && !is_array {
+        if (placeholders::exists(name) || is_pointer && !["answers.match", "answers.each"].contains(&key))
+            && !is_array
+        {
             return Err(unknown_variable(name, names));
         }
     }

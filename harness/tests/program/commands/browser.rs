@@ -63,11 +63,11 @@ fn the_live_page_follows_a_search_and_the_served_report_works_like_the_file() {
     chrome.load(&run);
     wait_for(
         &mut chrome,
-        "/^stepped round \\d/.test(document.querySelector('h1').innerText)",
+        "/^stepped round \\d/.test(document.querySelector('h1').textContent)",
     );
     wait_for(
         &mut chrome,
-        "/^a violation .* in round \\d/.test(document.querySelector('#findings').innerText)",
+        "/^a violation .* in round \\d/.test(document.querySelector('#findings').textContent)",
     );
 
     let pages = chrome.evaluate("history.length");
@@ -120,9 +120,11 @@ fn each_command_of_a_report_works_where_the_test_ran() {
             err(&output)
         );
         subcommands.push(subcommand);
+        // A new test is no part of the run, and uses the default store.
+        let had_store = fs::remove_dir_all(place.directory.path().join("store")).is_ok();
+        assert_eq!(had_store, subcommand == "test", "{command}");
     }
     subcommands.sort_unstable();
     subcommands.dedup();
     assert_eq!(subcommands, ["export", "replay", "shrink", "test"]);
-    assert!(!place.directory.path().join("store").exists(), "a second store");
 }
