@@ -172,8 +172,8 @@ fn soak_reads_that_may_lag_do_not_hide_a_lost_write() {
     );
     let changes = [(request, local.as_str())];
     let key = [(
-        "[workload.register]\n",
-        "[workload.register]\nreads_may_lag = true\n",
+        "[workload.cas-register]\n",
+        "[workload.cas-register]\nreads_may_lag = true\n",
     )];
     let advice = "add reads_may_lag = true";
     let text = place.expect_words(

@@ -62,7 +62,7 @@ fn a_search_finds_exactly_the_matching_operations() {
         ("read", Box::new(|it| read(it))),
         (
             "value:undecided f:read type:ok",
-            Box::new(|it| read(it) && it.outcome == Outcome::Ok),
+            Box::new(|it| read(it) && it.outcome == Outcome::Ok && it.output.is_null()),
         ),
     ];
     for (query, holds) in &searches {
