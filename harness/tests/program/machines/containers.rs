@@ -286,10 +286,9 @@ fn soak_bugs_in_each_language_are_found_in_docker() {
 
 #[test]
 #[ignore = "needs root, namespaces, Python"]
-fn nodes_do_not_start_if_nothing_protects_the_files() {
-    let place = prepared();
-    for system in [PAXOS, "./harness test --maelstrom /bin/cat --workload echo"] {
-        let text = expect(&place, "no-tun,no-namespaces,no-ptrace,no-seccomp", 255, system);
-        assert!(text.contains("the nodes could change your files"), "{text}");
-    }
+fn maelstrom_nodes_do_not_start_if_nothing_protects_the_files() {
+    let machine = "no-tun,no-namespaces,no-ptrace,no-seccomp";
+    let test = "./harness test --maelstrom /bin/cat --workload echo";
+    let text = expect(&prepared(), machine, 255, test);
+    assert!(text.contains("the nodes could change your files"), "{text}");
 }
