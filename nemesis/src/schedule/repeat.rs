@@ -13,7 +13,7 @@ pub const END_MS_MAX: u64 = 7 * 24 * 3600 * 1000;
 
 /// The shortest period. It covers the schedule of timed rounds, which do not repeat their faults.
 const PERIOD_MIN: Duration = Duration::from_secs(240);
-/// A period is long enough if its faults have this size in JSON, which is that of about 3,000 default faults. A count would
+/// The JSON size at which a period ends: about 3,000 default faults. A limit on the number of faults would
 /// not limit the memory, because a partition of many nodes names thousands of links.
 const PERIOD_BYTES: usize = 512 << 10;
 

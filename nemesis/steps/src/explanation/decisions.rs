@@ -179,7 +179,7 @@ fn empty_read(round: &Conversation<'_>, read: &Call) -> Option<Link> {
     if !is_short(round, Phase::Prepare, nodes.len()) {
         return None;
     }
-    // A node that asks nobody may hold a lease from any acceptor that has answered it before.
+    // A node that sends no request may hold a lease from any acceptor that has replied to it before.
     let is_alone = !round
         .parts
         .iter()
