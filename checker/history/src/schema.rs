@@ -10,6 +10,10 @@ use crate::write::{HeaderLine, Named, NoteLine, OperationLine};
 use crate::{FaultNote, Note, WatchLine};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 
+// An array or a closure in an attribute would need a feature of `syn` that `schemars` does not enable.
+const FAULT_SOURCES: &[&str] = &["nemesis"];
+const NOTE_SOURCES: &[&str] = &["harness", "cluster"];
+
 /// The JSON Schema of one line.
 pub fn schema() -> serde_json::Value {
     SchemaGenerator::default()
@@ -28,10 +32,10 @@ enum Line<'a> {
     /// An event of a subscription.
     Watch(WatchLine),
     /// A step of a fault. `f` is the kind of the fault.
-    #[schemars(transform = sources(&["nemesis"]))]
+    #[schemars(transform = sources(FAULT_SOURCES))]
     Fault(NoteLine<'a, Named<'a, FaultNote>>),
     /// Any other note.
-    #[schemars(transform = sources(&["harness", "cluster"]))]
+    #[schemars(transform = sources(NOTE_SOURCES))]
     Note(NoteLine<'a, Note>),
     /// A note of an unknown kind, which readers ignore.
     #[schemars(transform = unknown_note)]
@@ -45,7 +49,7 @@ fn unknown_note(line: &mut Schema) {
     properties["f"]["not"] = serde_json::json!({ "enum": known });
 }
 
-/// Restricts the process of a note. A closure in the attribute would need a feature of `syn` that `schemars` does not enable.
+/// Restricts the process of a note.
 fn sources(names: &'static [&'static str]) -> impl FnMut(&mut Schema) {
     move |line| {
         let properties = line.get_mut("properties").expect("a line is an object");
