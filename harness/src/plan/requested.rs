@@ -132,7 +132,17 @@ fn choose_workload(config: &mut RunConfig, system: &mut System) -> Result<Chosen
     let mut chosen = workload::choose(&config.system, config.workload.as_deref(), system)?;
     // A schedule or a step file without a workload was made for `register`.
     let is_free = config.workload.is_none() && config.schedule.is_none();
-    if is_free && chosen.name == "register" && system.workloads.contains_key("cas-register") {
+    // The other section replaces `register` only if it declares the same promises.
+    let promises = |name: &str| {
+        let recipe = system.workloads.get(name)?;
+        Some((
+            recipe.served_by,
+            &recipe.consistency,
+            recipe.reads_may_lag,
+            recipe.retries,
+        ))
+    };
+    if is_free && chosen.name == "register" && promises("cas-register") == promises("register") {
         config.workload = Some("cas-register".to_owned());
         chosen = workload::choose(&config.system, config.workload.as_deref(), system)?;
     }

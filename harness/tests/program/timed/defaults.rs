@@ -51,6 +51,22 @@ fn a_random_run_calls_the_described_cas_and_a_schedule_keeps_register() {
 }
 
 #[test]
+fn a_promise_of_register_alone_keeps_that_workload() {
+    for key in ["reads_may_lag = true", "consistency = 'sequential'"] {
+        let place = Place::new();
+        let test = registers(&place, "NONE", CAS) + " --nemesis none";
+        let descriptor = std::fs::read_to_string(place.directory.path().join("system.toml")).unwrap();
+        let header = "[workload.register]";
+        place.write(
+            "system.toml",
+            &descriptor.replace(header, &format!("{header}\n{key}")),
+        );
+        let text = place.expect_words(0, &test);
+        assert!(text.contains("(see --workload): cas-register."), "{text}");
+    }
+}
+
+#[test]
 fn a_cas_that_never_succeeds_gets_the_other_workload_as_advice() {
     let place = Place::new();
     let test = registers(&place, "NONE", "exit 1") + " --nemesis none";
