@@ -37,6 +37,7 @@ pub use nodes::start_all;
 
 use coordinator::FaultCoordinator;
 use crash_points::{CrashLog, Recovery};
+use failover_wait::Moment;
 use group::Group;
 use nodes::StopMethod;
 use trigger::{Hold, NoEvent};
@@ -282,7 +283,7 @@ impl Task {
     /// Begins a fault that does not wait for another fault.
     async fn begin_alone(&mut self, duration: Duration) -> Option<(Instant, Vec<String>)> {
         let offset = Duration::from_millis(self.planned.start_ms);
-        let delay = self.reach(self.start + offset).await?;
+        let delay = self.reach(Moment::Begin, self.start + offset).await?;
         self.start += delay;
         let cluster = Arc::clone(&self.cluster);
         let mut end = self.start + offset + duration;

@@ -1,5 +1,5 @@
 //! Stops the schedule while a system fails over. No fault begins in that time, and nodes that are down or cut off stay so.
-//! All later times of the schedule move by the length of the wait.
+//! All later times of the schedule move by the length of the wait. They also move if a fault begins late.
 
 use super::{Journal, Task};
 use crate::Schedule;
@@ -10,6 +10,15 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// A fault that begins later than this moves the schedule, so that an overloaded machine does not shorten an outage.
+const LATENESS_MAX: Duration = Duration::from_millis(250);
+
+/// The kind of time that is awaited.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Moment {
+    Begin,
+    End,
+}
 
 /// The waits of one run; see [`Schedule::waits_for_failovers`].
 pub struct FailoverWait {
@@ -53,7 +62,8 @@ impl FailoverWait {
 
     /// Sleeps until the end of a main phase that was planned to end at this time.
     pub async fn until_end(&self, planned: Instant) {
-        self.until(|delay| planned + delay.min(self.limit)).await;
+        self.until(Moment::End, |delay| planned + delay.min(self.limit))
+            .await;
     }
 
     pub(super) fn delay(&self) -> Duration {
@@ -61,7 +71,7 @@ impl FailoverWait {
     }
 
     /// Sleeps until a time that depends on the total delay, and then until the system serves.
-    async fn until(&self, time: impl Fn(Duration) -> Instant) {
+    async fn until(&self, moment: Moment, time: impl Fn(Duration) -> Instant) {
         let mut may_wait = loop {
             tokio::time::sleep_until(time(self.delay())).await;
             let may_wait = self.may_wait.lock().await;
@@ -69,6 +79,10 @@ impl FailoverWait {
                 break may_wait;
             }
         };
+        let lateness = time(self.delay()).elapsed();
+        if moment == Moment::Begin && lateness > LATENESS_MAX {
+            self.delay.send_modify(|delay| *delay += lateness);
+        }
         if !*may_wait || !self.journal.awaits_failover() {
             return;
         }
@@ -91,11 +105,11 @@ impl FailoverWait {
 impl Task {
     /// Sleeps until a time of the schedule. Returns by how much the waits since [`Task::delay`] have moved that time, or `None`
     /// if the run has stopped first.
-    pub(super) async fn reach(&mut self, time: Instant) -> Option<Duration> {
+    pub(super) async fn reach(&mut self, moment: Moment, time: Instant) -> Option<Duration> {
         let (Some(wait), known) = (self.failover_wait.clone(), self.delay) else {
             return (!self.stopped_before(time).await).then_some(Duration::ZERO);
         };
-        self.unless_stopped(wait.until(|delay| time + (delay - known)))
+        self.unless_stopped(wait.until(moment, |delay| time + (delay - known)))
             .await
             .ok()?;
         self.delay = wait.delay();
@@ -114,7 +128,7 @@ impl Task {
     pub(super) async fn keep_for_failover(&mut self, fault: &Fault, end: Instant) {
         if self.failover_wait.is_some()
             && self.journal.may_keep(fault)
-            && let Some(delay) = self.reach(end).await.filter(|it| !it.is_zero())
+            && let Some(delay) = self.reach(Moment::End, end).await.filter(|it| !it.is_zero())
         {
             let evidence = format!("kept {} longer, for a failover", super::milliseconds(delay));
             // An event may have ended the fault meanwhile.
@@ -158,9 +172,20 @@ mod tests {
         let system = Arc::new(Slow(4.into()));
         let (wait, start) = (wait_for(&system, Duration::from_secs(600)), Instant::now());
         let planned = start + POLL_INTERVAL;
-        tokio::join!(wait.until(|_| start), wait.until_end(planned));
+        tokio::join!(wait.until(Moment::End, |_| start), wait.until_end(planned));
         assert_eq!(system.0.load(Ordering::Relaxed), 0);
         assert!(!wait.delay().is_zero() && Instant::now() >= planned + wait.delay());
+    }
+
+    #[tokio::test]
+    async fn only_a_late_begin_moves_the_schedule() {
+        let wait = wait_for(&Arc::new(Slow(0.into())), Duration::from_secs(600));
+        let planned = Instant::now();
+        tokio::time::sleep(2 * LATENESS_MAX).await;
+        wait.until(Moment::End, |delay| planned + delay).await;
+        assert!(wait.delay().is_zero());
+        wait.until(Moment::Begin, |delay| planned + delay).await;
+        assert!(!wait.delay().is_zero());
     }
 
     #[tokio::test]

@@ -5,6 +5,7 @@
 //! fault gives up waiting for its trigger, all faults that have not begun are skipped.
 
 use super::Task;
+use super::failover_wait::Moment;
 use crate::{PlannedFault, role};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -148,7 +149,7 @@ impl Task {
         if is_skipped {
             return self.skip(SKIPPED);
         }
-        let start = start + self.reach(start).await?;
+        let start = start + self.reach(Moment::Begin, start).await?;
         self.start += self.delay;
         self.planned.start_ms += first.late_ms;
         self.planned.end_ms += first.late_ms;
