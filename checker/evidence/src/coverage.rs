@@ -133,6 +133,15 @@ pub struct Coverage {
 }
 
 impl Coverage {
+    /// The operations of which `overlap_share` and `unknown_share` are shares, for the text "5 % of …".
+    pub fn whole_of_shares(&self) -> &'static str {
+        if self.main.total() == self.operations.total() {
+            "operations"
+        } else {
+            "the main phase's operations"
+        }
+    }
+
     /// Measures a history.
     pub fn new(history: &History) -> Coverage {
         let end_ns = history.end_ns();

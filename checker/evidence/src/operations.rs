@@ -103,8 +103,9 @@ pub fn overlap(model: Model, coverage: &Coverage) -> Rule {
         return Rule::not_applicable(NAME, "this model does not need overlap");
     }
     let value = format!(
-        "{:.0} % of operations overlapped another on the same object",
-        coverage.overlap_share * 100.0
+        "{:.0} % of {} overlapped another on the same object",
+        coverage.overlap_share * 100.0,
+        coverage.whole_of_shares()
     );
     Rule::new(NAME, coverage.overlap_share >= OVERLAP_SHARE_MIN, value)
 }
@@ -117,8 +118,9 @@ pub fn outcomes_known(coverage: &Coverage) -> Rule {
         table::OUTCOMES_KNOWN,
         coverage.unknown_share < UNKNOWN_SHARE_MAX && coverage.main.total() > 0,
         format!(
-            "{:.1} % of operations have an unknown outcome",
-            coverage.unknown_share * 100.0
+            "{:.1} % of {} have an unknown outcome",
+            coverage.unknown_share * 100.0,
+            coverage.whole_of_shares()
         ),
     )
     .suspecting_system_if(unknown >= ATTEMPTS_MIN && unknown as f64 >= UNKNOWN_SHARE_MAX * all as f64)

@@ -254,7 +254,7 @@ impl RunInfo {
             .filter(|_| !self.has_schedule())
             .into_iter()
             .flat_map(|it| it.split(','));
-        let kinds = items.map(|item| visible(item.split_once(':').map_or(item, |(kind, _)| kind), 40));
+        let kinds = items.map(|item| visible(item.split_once([':', '@']).map_or(item, |(kind, _)| kind), 40));
         IndexSet::<String>::from_iter(kinds).into_iter().collect()
     }
 

@@ -115,7 +115,9 @@ impl RunFilter {
         system.is_none_or(|system| row.system == system || row.name == system)
             && nemesis.is_none_or(|kind| match kind {
                 "none" => row.nemesis.is_empty() && row.stepped_faults.is_none(),
-                kind => row.faults().any(|requested| requested == kind),
+                kind => row
+                    .faults()
+                    .any(|requested| requested == kind || requested == "all"),
             })
             && self
                 .verdict

@@ -26,11 +26,14 @@ fn the_output_of_every_verdict_fits_80_columns() {
     let version = place.results()["system"]["version"].as_str().unwrap().to_owned();
     assert!(valid.contains(&format!(" system   paxos ({version})")), "{valid}");
     assert!(
-        valid.contains("Ignored by --evidence off: 0 % of operations"),
+        valid.contains("Ignored by --evidence off: 0 % of the main phase's operations"),
         "{valid}"
     );
     let unknown = in_80_columns(&place, 2, "check latest --evidence strict");
-    assert!(unknown.contains("✕ 0 % of operations overlapped"), "{unknown}");
+    assert!(
+        unknown.contains("✕ 0 % of the main phase's operations overlapped"),
+        "{unknown}"
+    );
     let invalid = in_80_columns(&place, 1, &format!("{test} --bug {CERTAIN_BUG}"));
     assert!(
         invalid.contains(" again    harness test ") && invalid.contains(" \\\n"),

@@ -87,12 +87,7 @@ pub fn versions(mix: &VersionMixRow) -> [String; 3] {
 
 /// Figures with their descriptions, below the table of faults.
 pub fn figures(results: &Results, coverage: &Coverage) -> Vec<(String, String)> {
-    let is_whole = coverage.main.total() == coverage.operations.total();
-    let whole = if is_whole {
-        "operations".to_owned()
-    } else {
-        format!("the main phase's {}", counted(coverage.main.total(), "operation"))
-    };
+    let whole = coverage.whole_of_shares();
     let mut figures = vec![
         (
             format!("{:.0} %", results.coverage.overlap_share * 100.0),
