@@ -88,7 +88,7 @@ pub struct InitOptions {
     pub compose: Option<PathBuf>,
 
     /// Compose service to convert to a node (repeatable) [default: chosen automatically, see `harness docs
-    /// compose`]
+    /// images`]
     #[arg(long, value_name = "NAME", requires = "compose")]
     pub service: Vec<String>,
 

@@ -171,5 +171,6 @@ pub struct GcOptions {
 
 const GC_AFTER_HELP: &str = "\
 At least one of --keep and --older-than is required, except with --disks and --images. With both, a run is
-deleted only if it is older *and* not among the newest N. Runs with a violation, runs in progress
-and your own files are never deleted. Scratch files of a killed `harness shrink` are always deleted.";
+deleted only if it is older *and* not among the newest N. Runs with a violation, a stall or a crash,
+runs in progress and your own files are never deleted. Scratch files of a killed `harness shrink` are
+always deleted.";

@@ -1,4 +1,4 @@
-//! The contract of `docs/reference/rounds.md`. One probe checks it on the true kernel and under the tracer.
+//! The contract of `docs/reference/virtual-time.md`. One probe checks it on the true kernel and under the tracer.
 
 use super::{MS, compile, settle, system};
 use crate::processes::{cluster, run};
