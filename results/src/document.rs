@@ -279,6 +279,7 @@ impl Results {
         }
         if let Some(system) = &mut self.system {
             system.command = redaction.words(&system.command);
+            system.files.retain(|name, _| redaction.apply(name) == *name);
             let texts = system.program.iter_mut().chain(&mut system.version);
             texts.for_each(|text| redaction.text(text));
         }

@@ -122,8 +122,6 @@ pub struct Coverage {
     pub unknown_share: f64,
     /// Success of operations while a majority was up and connected.
     pub progress: Progress,
-    /// Operations in flight when a fault began or ended.
-    pub in_flight_at_change: usize,
     /// Kinds of fault that were not injected.
     pub not_exercised: Vec<&'static str>,
     /// The main phase.
@@ -175,7 +173,6 @@ impl Coverage {
             let active = fully_active(&faults, &kind.kind);
             kind.active_beyond_failover_ns = shared_ns(&active, &beyond);
         }
-        coverage.in_flight_at_change = overlap::in_flight_at_change(history, &faults);
         let was_injected = |kind: &str| {
             coverage
                 .kinds

@@ -44,6 +44,9 @@ pub(crate) fn run_finished(
         Writer::Writing => "the run was still in progress",
     };
     let value = match last {
+        Phase::SetUp if history.keys.iter().any(|key| history.setup.is_stepped(*key)) => {
+            format!("{subject} during its stepped rounds")
+        }
         Phase::SetUp => format!("{subject} before its main phase"),
         Phase::Run => {
             let lasted_s = seconds(coverage.main_ns.1.saturating_sub(coverage.main_ns.0));

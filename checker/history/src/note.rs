@@ -203,6 +203,8 @@ note_table! {
     "harness" "no-stepped-rounds" => NoSteppedRounds(String),
     /// The final reads of this key of a stepped round begin.
     "harness" "final-reads" => FinalReads(u64),
+    /// The stepped rounds have ended, and the finding of the round with this key is shrunk and explained.
+    "harness" "shrink" => Shrink(u64),
     /// What the search of stepped rounds has recognised and reached.
     "harness" "search" => Search(Box<SearchReport>),
     /// Rules of the protocol, with the rounds that have exercised them.

@@ -334,6 +334,7 @@ mod tests {
             path: "/usr/bin/mydb".to_owned(),
             bytes: 3,
             sha256: "a".repeat(64),
+            files: Default::default(),
             version: Some("mydb 3.1".to_owned()),
         };
         let now = |sha256: Option<String>| SystemRow {
@@ -342,6 +343,7 @@ mod tests {
             program: None,
             bytes: None,
             sha256,
+            files: Default::default(),
             command: Vec::new(),
         };
         assert_eq!(program_note(&old, &now(Some("a".repeat(64)))), None);

@@ -163,6 +163,7 @@ impl SteppedRounds<'_> {
             &self.spec.recorder,
         )?;
         if let Some(found) = &played.found {
+            self.spec.recorder.note(Note::Shrink(found.trace().key));
             stored::save_trace(found.trace(), self.plan, self.directory)?;
             let search = played.search.as_ref();
             story = Some(self.explain(&mut stepper, &mut workers, found, search, played.end));

@@ -53,7 +53,7 @@ pub fn page(one: &Side<'_>, other: &Side<'_>) -> Result<String, askama::Error> {
         groups: [
             ("Options that differ", different),
             ("Operations", operations),
-            ("Faults", faults),
+            ("Timed faults", faults),
             ("Evidence", of_results(evidence, "not applicable")),
         ],
         same,
@@ -116,11 +116,10 @@ fn operations(results: &Results) -> Facts {
         .chain(timed.into_iter().filter(|_| !results.is_only_stepped()));
     let mut facts = Facts::from_iter(rows.map(|(name, value)| (name.to_owned(), value)));
     for (f, row) in &ops.by_f {
-        let latency = row
-            .latency_ms
-            .as_ref()
-            .map(|it| format!("{:.1} ms, {:.1} ms", it.p50, it.p99));
-        facts.insert(format!("{f}: median, 99 %"), latency.unwrap_or("–".to_owned()));
+        if let Some(latency) = &row.latency_ms {
+            let times = format!("{:.1} ms, {:.1} ms", latency.p50, latency.p99);
+            facts.insert(format!("{f}: median, 99 %"), times);
+        }
     }
     facts
 }
@@ -138,8 +137,12 @@ fn fault_kinds(results: &Results) -> Facts {
 }
 
 fn fault_totals(results: &Results) -> Facts {
-    let confirmed = results.faults.iter().filter(|fault| fault.confirmed).count();
-    let confirmed = format!("{} of {}", count(confirmed), count(results.faults.len()));
+    if results.is_only_stepped() {
+        return Facts::new();
+    }
+    let started = || results.faults.iter().filter(|fault| fault.started_s.is_some());
+    let confirmed = started().filter(|fault| fault.confirmed).count();
+    let confirmed = format!("{} of {}", count(confirmed), count(started().count()));
     let no_quorum = &results.coverage.no_quorum;
     let no_quorum = format!("{}×, {:.1} s", count(no_quorum.count), no_quorum.total_s);
     Facts::from([

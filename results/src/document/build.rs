@@ -184,12 +184,6 @@ impl Results {
             ..base
         };
         results.coverage.evidence = rules.to_vec();
-        if let Some(steps_s) = results
-            .phase_s(phases::STEPS)
-            .filter(|_| results.is_only_stepped())
-        {
-            results.duration_s = steps_s;
-        }
         results.files.extend(proof.iter().map(named_file));
         results
     }
@@ -222,7 +216,7 @@ impl Results {
         crashes: &[Crash],
     ) -> Results {
         let fault_row = |span| FaultRow::new(history, span);
-        Results {
+        let mut results = Results {
             schema: SCHEMA.to_owned(),
             run: info.map(run_row),
             system: info.map(SystemRow::new),
@@ -246,7 +240,13 @@ impl Results {
             crash_points: info.and_then(|info| info.crash_points.clone()),
             files: files(info),
             ..Results::default()
+        };
+        if results.is_only_stepped() {
+            results.duration_s = results.phase_s(phases::STEPS).unwrap_or(main_s);
+            results.ops.remove_times();
+            results.coverage = CoverageRow::default();
         }
+        results
     }
 }
 

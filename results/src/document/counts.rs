@@ -26,7 +26,7 @@ pub struct Operations {
     /// Counts by the phase at the operation's start; empty for a history without phases.
     #[serde(default)]
     pub by_phase: BTreeMap<String, FunctionRow>,
-    /// Operations per second in the main phase.
+    /// Operations per second in the main phase; 0 if the run has only stepped rounds.
     pub rate_per_s: f64,
     /// Latencies of the operations that succeeded in the main phase; null if none succeeded.
     #[serde(default)]
@@ -62,6 +62,14 @@ pub struct Latency {
 }
 
 impl Operations {
+    /// Removes the rate and the latencies, for a run in which the harness has decided all times.
+    pub(super) fn remove_times(&mut self) {
+        (self.rate_per_s, self.latency_ms) = (0.0, None);
+        for rows in [&mut self.by_f, &mut self.by_node, &mut self.by_phase] {
+            rows.values_mut().for_each(|row| row.latency_ms = None);
+        }
+    }
+
     /// `120 ok, 3 failed, 1 unknown`
     pub(crate) fn outcomes(&self) -> String {
         let [ok, fail, info] = [self.ok, self.fail, self.info].map(count);

@@ -6,7 +6,7 @@ use evidence::coverage::{Coverage, Tally};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Coverage of a run.
+/// Coverage of a run. All but `evidence` is about the main phase, and is empty or 0 if the run has only stepped rounds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CoverageRow {
     /// Coverage by fault kind.

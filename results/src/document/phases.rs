@@ -1,6 +1,6 @@
 //! The phases of a run as the documents name them, and the part that stepped rounds have in the run.
 //!
-//! A history records stepped rounds, and the shrinking of their violation, as part of the phase `set up`.
+//! A history records stepped rounds, and the shrinking of their finding, as part of the phase `set up`.
 
 use super::{Results, RunInfo};
 use crate::text::{count, counted, seconds};
@@ -45,7 +45,7 @@ pub fn named_phases(history: &History) -> Vec<NamedPhase> {
     let stop = history
         .notes
         .iter()
-        .find(|(_, note)| *note == Note::Stop(StopReason::Violation));
+        .find(|(_, note)| matches!(note, Note::Stop(StopReason::Violation) | Note::Shrink(_)));
     for (whole, part, at_ns) in [
         (
             Phase::SetUp.name(),

@@ -12,6 +12,7 @@ use indexmap::IndexSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 /// Identity and options of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -86,6 +87,9 @@ pub struct ProgramFile {
     /// Version that the program reports, or the image name as the user gave it; null if the descriptor has no
     /// version command.
     pub version: Option<String>,
+    /// SHA-256 of each file beside the descriptor that the node command names, such as a script. Private files are left out.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: BTreeMap<String, String>,
 }
 
 /// The system under test.
@@ -100,8 +104,12 @@ pub struct SystemRow {
     /// Size of the program; null if it was not found.
     #[serde(default)]
     pub bytes: Option<u64>,
-    /// SHA-256 of the program or the image in hexadecimal; null if it could not be read.
+    /// SHA-256 of the program or the image in hexadecimal; null if it could not be read. The program of a script is its
+    /// interpreter.
     pub sha256: Option<String>,
+    /// SHA-256 of each file beside the descriptor that the node command names, such as a script. Private files are left out.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub files: BTreeMap<String, String>,
     /// The node command, with placeholders and this run's flags.
     pub command: Vec<String>,
 }
@@ -115,8 +123,21 @@ impl SystemRow {
             program: program.map(|program| program.path.clone()),
             bytes: program.map(|program| program.bytes).filter(|bytes| *bytes > 0),
             sha256: program.map(|program| program.sha256.clone()),
+            files: program.map(|program| program.files.clone()).unwrap_or_default(),
             command: info.command.clone(),
         }
+    }
+
+    /// The checksums of the named files and of the executable, cut to `digits`: `node.py, SHA-256 9f41…; /usr/bin/python3, …`.
+    pub(crate) fn checksums(&self, digits: usize) -> String {
+        let files = self
+            .files
+            .iter()
+            .chain(self.program.as_ref().zip(self.sha256.as_ref()));
+        let text = |(path, sum): (&String, &String)| {
+            format!("{}, SHA-256 {}", visible(path, 200), visible(sum, digits))
+        };
+        Vec::from_iter(files.map(text)).join("; ")
     }
 }
 
@@ -172,6 +193,7 @@ impl RunInfo {
         self.program.iter_mut().for_each(|path| redaction.text(path));
         if let Some(program) = &mut self.program_file {
             redaction.text(&mut program.path);
+            program.files.clear();
             program.version.iter_mut().for_each(|text| redaction.text(text));
         }
         if let Some(points) = &mut self.crash_points {

@@ -198,9 +198,12 @@ fn row_of(id: &str, info: Option<&RunInfo>, results: Option<&Results>, run: &Run
         nemesis: info.map_or_else(Vec::new, |info| {
             info.nemesis.iter().map(|kind| visible(kind, 40)).collect()
         }),
-        stepped_faults: results
-            .and_then(|it| it.stepped_rounds)
-            .and(info)
+        stepped_faults: info
+            .filter(|info| {
+                results.map_or(info.text("steps") == Some("only"), |it| {
+                    it.stepped_rounds.is_some()
+                })
+            })
             .map(RunInfo::stepped_faults),
         started_at: info.map_or_else(String::new, |info| visible(&info.started_at, 40)),
         verdict: results.map(|results| results.verdict),

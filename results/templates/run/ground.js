@@ -54,7 +54,9 @@ function drawTitles({ context, run, lines, holds, core, layout, palette, text })
 }
 
 function drawAxis({ context, run, format, view, layout, palette, text }) {
-  const { ticks, digits } = ticksOf(view, view.right - view.left < 400 ? 60 : 90);
+  // A label takes about 7 pixels for each character, and the last one is moved left by half of its width.
+  const { digits: needed } = ticksOf(view, 60);
+  const { ticks, digits } = ticksOf(view, Math.max(view.right - view.left < 400 ? 60 : 90, format.moment(view.to, needed).length * 10));
   for (const time of ticks) {
     if (run.scene.untimed && time % 1e6) continue;
     const x = Math.round(view.x(time));

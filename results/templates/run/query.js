@@ -9,17 +9,21 @@ const FIELDS = ["key", "f", "type", "client", "process", "node", "value", "t", "
 function parseQuery(text, run, format) {
   const terms = [];
   const complaints = [];
-  for (const [, minus, field, quoted, bare] of text.matchAll(/(-?)(?:([a-z]+):)?(?:"([^"]*)"?|(\S+))/gi)) {
-    const value = quoted ?? bare;
-    const term = field === undefined ? freeText(value, run, format) : fieldTerm(field.toLowerCase(), value, run, format, quoted !== undefined);
+  for (const [, minus, field, value] of text.matchAll(/(-?)(?:([a-z]+):)?((?:"(?:\\.|[^"])*"?|\S)+)/gi)) {
+    const term = field === undefined ? freeText(itemsOf(value).join(","), run, format) : fieldTerm(field.toLowerCase(), value, run, format);
     if (typeof term === "string") complaints.push(term);
     else terms.push(minus ? (i) => !term(i) : term);
   }
   return { holds: (i) => terms.every((term) => term(i)), complaint: complaints.join("; "), isEmpty: terms.length === 0 };
 }
 
-function fieldTerm(field, text, { scene, operations }, format, isQuoted = false) {
-  const wanted = isQuoted ? [text] : text.split(",");
+// The items of `a,"b,c"`, without their quotes. Escapes stay, because the texts of the run are JSON.
+function itemsOf(list) {
+  return Array.from(list.matchAll(/"((?:\\.|[^"])*)"?|[^,]+/g), ([item, quoted]) => quoted ?? item);
+}
+
+function fieldTerm(field, text, { scene, operations }, format) {
+  const wanted = itemsOf(text);
   const indicesOf = (names) => new Set(names.flatMap((name, index) => (wanted.includes(name) ? [index] : [])));
   switch (field) {
     case "key": {

@@ -268,7 +268,7 @@ async function startRun(section) {
     const digits = view.to - view.from < 1e4 ? 6 : view.to - view.from < 1e6 ? 4 : 2;
     const every = plot.latencyEvery > 1 ? ` · latency shows 1 in ${plot.latencyEvery}` : "";
     const from = scene.untimed ? format.moment(view.from) : seconds(view.from, digits);
-    elements.stretch.textContent = `${from} – ${format.moment(view.to, digits)} · ${counted(after - first, "operation")} start here${every}`;
+    elements.stretch.textContent = `${from} – ${format.moment(view.to, digits)} · ${counted(after - first, "operation")} ${after - first === 1 ? "starts" : "start"} here${every}`;
   }
 }
 

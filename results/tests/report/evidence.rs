@@ -574,3 +574,17 @@ fn without_times_overlap_is_derived_from_the_event_order() {
     let within = [write[0], unknown[0], unknown[1], write[1]];
     assert!(share(&within).starts_with("100 % "));
 }
+
+#[test]
+fn an_operation_under_two_faults_counts_once() {
+    let figure = |script: &Script| {
+        let (_, _, page) = render(&script.history());
+        let (_, rest) = page.split_once("succeeded under faults").unwrap();
+        rest.split_once("</tr>").unwrap().0.to_owned()
+    };
+    let mut script = Script::new(&["kill", "partition"]);
+    worked(&mut script).kill(1, "n3", 100, 2_000);
+    let under_one = figure(&script);
+    script.cut(2, true, 100, 2_000);
+    assert_eq!(figure(&script), under_one);
+}

@@ -176,6 +176,7 @@ fn system_limits_and_witness_are_present_where_they_apply() {
         path: "/usr/bin/mydb".to_owned(),
         bytes: 9,
         sha256: "9f41".to_owned(),
+        files: Default::default(),
         version: Some("mydb 3".to_owned()),
     });
     let document = render(Some(&info));

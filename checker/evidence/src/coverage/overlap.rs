@@ -1,7 +1,6 @@
-//! Overlap of operations with each other, and with the starts and ends of faults.
+//! Overlap of operations with each other.
 
 use super::intervals::contains;
-use history::timeline::FaultSpan;
 use history::{History, NEVER, Operation};
 
 /// Number of main-phase operations that overlapped another one on the same object.
@@ -43,22 +42,4 @@ pub fn overlapping(history: &History, main_ns: (u64, u64)) -> usize {
     operations
         .filter(|(operation, overlaps)| **overlaps && contains(main_ns, operation.start_ns))
         .count()
-}
-
-/// Number of operations that were in flight when a fault began or ended.
-pub fn in_flight_at_change(history: &History, faults: &[FaultSpan]) -> usize {
-    let mut changes: Vec<u64> = faults
-        .iter()
-        .flat_map(|span| [span.installed_ns, span.healing_ns])
-        .flatten()
-        .collect();
-    changes.sort_unstable();
-    let spans_change = |operation: &&Operation| {
-        let next = changes.partition_point(|change| *change < operation.start_ns);
-        operation.end_ns != u64::MAX
-            && changes
-                .get(next)
-                .is_some_and(|change| *change <= operation.end_ns)
-    };
-    history.operations.iter().filter(spans_change).count()
 }

@@ -15,7 +15,7 @@ use results::store::STEPS_FILE;
 use results::{Redaction, Results, RunDir, RunInfo, Store};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use steps::StepFile;
 
 /// The smallest case that `harness shrink` has found for a run.
@@ -83,18 +83,18 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     if let Some(index) = argv.iter().position(|word| word == "--schedule")
         && let Some((name, text)) = schedule
     {
-        files.push((name.to_owned(), text));
-        name.clone_into(&mut argv[index + 1]);
+        argv[index + 1] = from_here(&run.file(name));
+        files.push((argv[index + 1].clone(), text));
     }
     if let Some((index, name)) = replay::system(&argv)
         && (name.contains('/') || name.ends_with(".toml"))
         && !info.descriptor_text.is_empty()
     {
+        argv[index] = from_here(Path::new(name));
         files.push((
-            "system.toml".to_owned(),
+            argv[index].clone(),
             redaction.configuration(&info.descriptor_text),
         ));
-        "./system.toml".clone_into(&mut argv[index]);
     }
     let system = system(run, &info);
     let node_files = system
@@ -132,6 +132,21 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
         argv: without_redaction(argv),
         files,
     })
+}
+
+/// A path that works in the current directory, and names that directory only if it has to.
+fn from_here(path: &Path) -> String {
+    let here = std::env::current_dir().unwrap_or_default();
+    let below = path.strip_prefix(here).unwrap_or(path);
+    Path::new(".")
+        .join(
+            below
+                .components()
+                .filter(|it| *it != Component::CurDir)
+                .collect::<PathBuf>(),
+        )
+        .display()
+        .to_string()
 }
 
 /// The templates of a node's files, and the built-in programs in its command, which a maintainer cannot see otherwise.

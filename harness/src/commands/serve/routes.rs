@@ -150,14 +150,19 @@ async fn run_page(State(state): State<AppState>, UrlPath((name, id)): UrlPath<(S
             let page = live::page(&format!("{name}/{id}"), &events, &snapshot)?;
             return Ok(html(StatusCode::OK, page));
         }
-        let (files, omitted) = files::list(directory.path());
-        let argv = directory
-            .info()
-            .map(|info| info.redacted().argv)
-            .unwrap_or_default();
-        Ok(html(StatusCode::OK, run::page(&found, &argv, &files, omitted)?))
+        files_page(&found)
     })
     .await
+}
+
+fn files_page(found: &RunEntry) -> Result<Response> {
+    let directory = RunDir::at(&found.row.path);
+    let (files, omitted) = files::list(directory.path());
+    let argv = directory
+        .info()
+        .map(|info| info.redacted().argv)
+        .unwrap_or_default();
+    Ok(html(StatusCode::OK, run::page(found, &argv, &files, omitted)?))
 }
 
 async fn run_file(

@@ -79,6 +79,7 @@ pub fn identity(system: &System) -> Option<ProgramFile> {
         bytes: 0,
         sha256: image.sha256.clone(),
         version: Some(results::text::visible(&image.name, 120)),
+        files: Default::default(),
     })
 }
 

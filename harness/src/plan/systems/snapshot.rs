@@ -89,6 +89,26 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
     Ok(())
 }
 
+/// The SHA-256 of each file of the descriptor's directory that `arguments` name. Reports show them, so files with secrets have none.
+pub fn checksums(system: &System, arguments: &str) -> BTreeMap<String, String> {
+    let checksum = |name: &String| {
+        let path = Path::new(&system.dir).join(name);
+        let is_named = arguments.contains(name) && path.is_file();
+        let is_public = is_named
+            && read(&path)
+                .ok()?
+                .is_none_or(|(bytes, _)| !has_secrets(system, &path, &bytes));
+        let file = is_public.then(|| std::fs::File::open(path))?.ok()?;
+        Some((name.clone(), cluster::digest(file).ok()?.1))
+    };
+    let (secret_files, named_files) = (system.secret_files(), system.named_files());
+    named_files
+        .difference(&secret_files)
+        .take(FILES_MAX)
+        .filter_map(checksum)
+        .collect()
+}
+
 fn has_secrets(system: &System, path: &Path, bytes: &[u8]) -> bool {
     protocols::secret::is_in(bytes)
         || secrets::is_private(path, Path::new(&system.dir), bytes)
@@ -233,6 +253,15 @@ client = ["{dir}/bin/client", "{dir}/descriptor.toml"]
         assert_eq!(mode & 0o777, 0o755);
         assert!(!copy("huge").exists() && !copy("nowhere").exists());
         assert!(!run.path().join("outside").exists());
+
+        let names = |arguments| Vec::from_iter(checksums(&system, arguments).into_keys());
+        assert_eq!(names("my/huge my/nowhere my/bin/client"), ["bin/client", "huge"]);
+        assert_eq!(
+            checksums(&system, "bin/client")["bin/client"],
+            sha256(b"#!/bin/sh\n")
+        );
+        std::fs::set_permissions(dir.join("bin/client"), std::fs::Permissions::from_mode(0o600)).unwrap();
+        assert!(names("bin/client").is_empty(), "it is private");
     }
 
     #[test]

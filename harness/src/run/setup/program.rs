@@ -5,7 +5,7 @@
 //! error.
 
 use crate::plan::Plan;
-use crate::plan::systems::image;
+use crate::plan::systems::{checksums, image};
 use crate::process;
 use cluster::digest;
 use descriptor::{CommandLine, System};
@@ -52,6 +52,8 @@ async fn identify_command(command: CommandLine, system: &System) -> Option<Progr
     let path = program.canonicalize().ok()?;
     let file = File::open(&path).ok()?;
     let digest = tokio::task::spawn_blocking(|| digest(file));
+    let (own_system, arguments) = (system.clone(), command.argv[1..].join(" "));
+    let files = tokio::task::spawn_blocking(move || checksums(&own_system, &arguments));
     let version = if system.version_args.is_empty() {
         None
     } else {
@@ -64,6 +66,7 @@ async fn identify_command(command: CommandLine, system: &System) -> Option<Progr
         bytes,
         sha256,
         version,
+        files: files.await.ok()?,
     })
 }
 

@@ -104,6 +104,11 @@ fn each_command_of_a_report_works_where_the_test_ran() {
         .unwrap()
         .status;
     assert_eq!(status.code(), Some(1));
+    // A search has no times of its own.
+    let results = fs::read(place.directory.path().join("my runs/latest/results.json")).unwrap();
+    let results: Value = serde_json::from_slice(&results).unwrap();
+    assert_eq!(results["coverage"]["calm"]["active_s"], 0.0);
+    assert!(!results["ops"].to_string().contains("p50"), "{}", results["ops"]);
     chrome.go_to(&place.directory.path().join("my runs/latest/report.html"), "");
     let commands = chrome
         .evaluate("[...new Set([...document.querySelectorAll('.command')].map((it) => it.textContent))]");
@@ -120,6 +125,17 @@ fn each_command_of_a_report_works_where_the_test_ran() {
             err(&output)
         );
         subcommands.push(subcommand);
+        if subcommand == "export" {
+            let issue = out(&output);
+            let offered = issue
+                .lines()
+                .find(|line| line.starts_with("harness test "))
+                .unwrap();
+            let again = pasted(&place, &format!("{offered} --store again"))
+                .output()
+                .unwrap();
+            assert_eq!(again.status.code(), Some(1), "{offered}: {}", err(&again));
+        }
         // A new test is no part of the run, and uses the default store.
         let had_store = fs::remove_dir_all(place.directory.path().join("store")).is_ok();
         assert_eq!(had_store, subcommand == "test", "{command}");

@@ -205,6 +205,17 @@ fn campaigns_are_shown_beside_the_runs_and_compared() {
         server.get(&format!("{address}mydb/7/report.html")).body,
         "the report"
     );
+    let files = server.get(&format!("{address}mydb/7/nodes")).body;
+    assert!(
+        files.contains("<h2>Files</h2>") && files.contains("<code>report.html</code>"),
+        "{files}"
+    );
+    assert_eq!(
+        server
+            .get(&format!("{address}..%2F20261219T011700Z-5/mydb/7/nodes"))
+            .status,
+        404
+    );
     assert_eq!(server.get(address.trim_end_matches('/')).status, 308);
     let compare = |one: &str, other: &str| {
         server.get(&format!(

@@ -98,7 +98,7 @@ fn a_bug_report_for_the_makers_stands_alone() {
         "\n# B\ncurl ",
         "\nharness test ",
         " --bug answer-own-value ",
-        " --schedule schedule.json\n",
+        "/schedule.json\n",
     ] {
         let part = part.replace("decree", "███");
         assert!(report.contains(&part), "no {part:?} in\n{report}");

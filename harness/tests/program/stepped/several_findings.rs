@@ -59,6 +59,11 @@ fn each_distinct_crash_gets_steps_and_no_exit_causes_a_stall() {
             groups.iter().any(|it| it["count"].as_u64() > Some(1)),
             "{groups:?}"
         );
+        let results = place.results();
+        let phases = Vec::from_iter(results["phases"].as_array().unwrap().iter().map(|it| &it["name"]));
+        assert_eq!(phases[1..3], ["steps", "shrink"]);
+        let files = results["system"]["files"].as_object().unwrap();
+        assert!(files.keys().any(|name| name.contains(".py")), "{files:?}");
         let has_number = |it: &Value| it["sentence"].to_string().contains("AssertionError: 77");
         assert!(groups.iter().any(has_number), "{groups:?}");
         let other = format!("replay {}/other-steps-1.json", place.latest().display());

@@ -172,10 +172,8 @@ fn configuration(
         }
     };
     row("System", &repetition.description);
-    if let Some(system) = &results.system
-        && let (Some(program), Some(sha256)) = (&system.program, &system.sha256)
-    {
-        row("Executable", &format!("{program}, SHA-256 {sha256}"));
+    if let Some(system) = &results.system {
+        row("Program", &system.checksums(64));
     }
     row("Settings", &repetition.settings.join(", "));
     if let Some(run) = &results.run {

@@ -254,13 +254,11 @@ impl Page<'_> {
         }
     }
 
-    /// The details and circumstances of the verdict that the page does not have higher up.
+    /// The details of the verdict that the page does not have higher up. Those of a violation belong to the first tab.
     fn details(&self) -> Vec<String> {
         let results = self.results;
-        if self.scope.is_some() {
-            return results.conditions();
-        }
         let details = match results.ground() {
+            _ if self.scope.is_some() => Vec::new(),
             // The page lists the failed rules, which precede the last detail.
             Ground::MissingEvidence => Vec::from_iter(results.reason.detail.last()),
             // The tab of the counterexample has its own sentences.
@@ -270,10 +268,18 @@ impl Page<'_> {
                 details.filter(|it| !own.contains(it)).collect()
             }
         };
-        let details = details.into_iter().map(|sentence| visible(sentence, 600));
+        Vec::from_iter(details.into_iter().map(|sentence| visible(sentence, 600)))
+    }
+
+    /// The circumstances of the verdict.
+    fn circumstances(&self) -> Vec<String> {
+        let results = self.results;
+        if self.scope.is_some() {
+            return results.conditions();
+        }
         // A diagram of steps has the introduction above it.
         let introduction = self.introduction().filter(|_| self.stepped.is_none());
-        let all = details.chain(introduction).chain(results.circumstances());
+        let all = introduction.into_iter().chain(results.circumstances());
         let all = all.chain(
             results
                 .search_summary()
@@ -334,13 +340,15 @@ fn code_spans(text: &str) -> Vec<(&str, bool)> {
     }
 }
 
-/// The log of a crashed program, relative to the run's directory.
-fn crash_log(crash: &CrashRow) -> String {
+/// The logs of a crashed program, relative to the run's directory.
+fn crash_logs(crash: &CrashRow, run: Option<&RunInfo>) -> Vec<String> {
     let prefix = crash
         .program
         .as_ref()
         .map_or(String::new(), |program| format!("{program}."));
-    visible(&format!("nodes/{}/{prefix}stderr.log", crash.node), 200)
+    let stdout = run.is_some_and(RunInfo::logs_to_stdout).then_some("stdout");
+    let streams = std::iter::once("stderr").chain(stdout);
+    Vec::from_iter(streams.map(|it| visible(&format!("nodes/{}/{prefix}{it}.log", crash.node), 200)))
 }
 
 /// The CSS class that makes a bar as wide as a share of its container.

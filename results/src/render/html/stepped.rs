@@ -53,7 +53,7 @@ pub fn stepped(data: &Run<'_>, results: &Results) -> Option<SteppedView> {
     let is_short = !story.trace.has_keys() && story.trace.steps.len() <= SHORT_ROUND_STEPS;
     let outline = if is_short { Vec::new() } else { story.outline() };
     let mut notes = story.notes();
-    if results.phase_s(SHRINK).is_some() {
+    if results.phase_s(SHRINK).is_some() && !results.is_step_replay() {
         let sections = if results.round.is_some() {
             "The logs and the run"
         } else {

@@ -40,6 +40,7 @@ fn a_search_finds_exactly_the_matching_operations() {
             "key:17,18 -f:read",
             Box::new(|it| (key(it, 17) || key(it, 18)) && !read(it)),
         ),
+        ("key:\"1,7\",18,\"17\"", Box::new(|it| key(it, 17) || key(it, 18))),
         ("type:unknown", Box::new(|it| it.outcome == Outcome::Info)),
         (
             "type:ok,failed client:3",

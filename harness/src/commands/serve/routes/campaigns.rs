@@ -1,12 +1,13 @@
 //! Routes for campaigns: the list, each campaign's page and files, and the comparison of two campaigns.
 
 use super::query::Query;
-use super::{AppState, files, render, response, send};
+use super::{AppState, entry, files, files_page, render, response, send};
 use crate::batch::campaign::page;
 use axum::extract::{Path as UrlPath, RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use response::html;
+use results::RunDir;
 use results::browse::campaign::{self, Campaign, changes, list};
 use results::text::visible;
 
@@ -46,6 +47,17 @@ pub async fn show(State(state): State<AppState>, UrlPath(id): UrlPath<String>) -
 }
 
 pub async fn file(State(state): State<AppState>, UrlPath((id, path)): UrlPath<(String, String)>) -> Response {
+    // The report of a run links to this directory.
+    if let Some(run) = path.strip_suffix("/nodes").map(str::to_owned) {
+        return render(move || match page::find(state.store.root(), &id) {
+            // This proves that the path stays in the campaign.
+            Some(campaign) if files::open(&campaign, &format!("{run}/report.html")).is_some() => {
+                files_page(&entry(RunDir::at(&campaign.join(run)).row()))
+            }
+            _ => Ok(response::not_found()),
+        })
+        .await;
+    }
     send(move || {
         let directory = page::find(state.store.root(), &id)?;
         files::open(&directory, &path)

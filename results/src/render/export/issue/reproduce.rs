@@ -14,7 +14,7 @@ const FILE_CHARS_MAX: usize = 12_000;
 
 /// Quotes a file under its name, or asks to attach a long file.
 fn file(name: &str, text: &str) -> String {
-    let name = prose(&visible(name, 100));
+    let name = prose(&visible(name, 500));
     if text.chars().count() > FILE_CHARS_MAX {
         format!("{name} is too long for this report, and has to be attached.")
     } else {
@@ -75,7 +75,12 @@ pub(super) fn sections(results: &Results, repetition: &Repetition, redaction: &R
         let words = redaction.words(&repetition.client_program);
         sections.push(fenced(&visible(&template(&words), 1_000)));
     }
-    sections.extend(repetition.files.iter().map(|(name, text)| file(name, text)));
+    sections.extend(
+        repetition
+            .files
+            .iter()
+            .map(|(name, text)| file(&redaction.apply(name), text)),
+    );
     sections
 }
 
@@ -92,7 +97,7 @@ pub(super) fn command_section(
     let files = if repetition.files.is_empty() {
         ""
     } else {
-        ", and the files at the end of this report"
+        ". Save the files at the end of this report under their names first"
     };
     let typed = crate::commands::typed(&redaction.arguments(&repetition.argv));
     Some(format!(

@@ -7,7 +7,7 @@
 
 use super::legend::Entry;
 use super::{LANE, LEFT, RIGHT, Window};
-use crate::document::phases::{SHRINK, STEPS, named_phases};
+use crate::document::phases::{SHRINK, STEPS, named_phases, round_of};
 use crate::document::versions::of_node;
 use crate::log_file::noted_line;
 use crate::render::html::axis::Axis;
@@ -16,7 +16,7 @@ use crate::text::{names, visible};
 use evidence::coverage::Coverage;
 use evidence::coverage::quorum::reached;
 use history::timeline::{FaultSpan, exits, primary_claims};
-use history::{Fault, History, Note, Outcome};
+use history::{Fault, History, Note, Operation, Outcome};
 use indexmap::IndexSet;
 
 /// Baseline of the title and of the legend beside it.
@@ -87,7 +87,19 @@ pub fn faults(history: &History, coverage: &Coverage, window: Window) -> Vec<Lan
             // The downtime after a crash ends with the node's next successful operation.
             let first = history.operations.partition_point(|it| it.start_ns < start_ns);
             let mut later = history.operations[first..].iter();
-            let served = later.find(|it| it.outcome == Outcome::Ok && usize::from(it.node) == index);
+            // Each stepped round begins on new nodes, too.
+            let key_of = |operation: &Operation| history.keys[operation.key as usize].as_integer();
+            let round = |operation: &Operation| {
+                let (key, model) = (
+                    u64::try_from(key_of(operation)?).ok()?,
+                    &history.header.as_ref()?.model,
+                );
+                round_of(&history.setup, model, key)
+            };
+            let crashed_in = history.operations[..first].last().and_then(round);
+            let served = later.find(|it| {
+                it.outcome == Outcome::Ok && usize::from(it.node) == index || round(it) != crashed_in
+            });
             let title = format!("{} crashed: {}", visible(node, 20), visible(status, 80));
             spans.push(LaneSpan {
                 label: "✕ crashed".to_owned(),

@@ -37,8 +37,9 @@ pub fn faults(coverage: &Coverage) -> Vec<(&str, String, String)> {
 
 /// Figures and their names.
 pub fn behaviour(coverage: &Coverage) -> Vec<(&'static str, String)> {
-    let started: usize = coverage.kinds.iter().map(|kind| kind.begun.total()).sum();
-    let ok: usize = coverage.kinds.iter().map(|kind| kind.begun.ok).sum();
+    // Faults overlap, so the sum over their kinds would count an operation several times.
+    let started = coverage.main.total() - coverage.calm.total();
+    let ok = coverage.main.ok - coverage.calm.ok;
     let mut rows = Vec::new();
     if started > 0 {
         rows.push((
@@ -52,6 +53,10 @@ pub fn behaviour(coverage: &Coverage) -> Vec<(&'static str, String)> {
         lost => format!("{}, {:.1} s", times(lost), seconds(coverage.no_quorum_ns())),
     };
     rows.push(("quorum lost", no_quorum));
+    if !coverage.no_quorum.is_empty() {
+        let started = counted(coverage.no_quorum_begun.total(), "operation");
+        rows.push(("started without a quorum", started));
+    }
     if !coverage.quorum_on_and_off.is_empty() {
         let duration_s = seconds(coverage.quorum_on_and_off_ns());
         rows.push(("quorum on and off", format!("{duration_s:.1} s")));

@@ -207,9 +207,15 @@ pub fn environment(run: &RunInfo, results: &Results) -> Vec<(&'static str, Strin
              give or take {error:.1} ms"
         ),
     };
+    let program = results.system.as_ref().map(|it| it.checksums(12));
     let mut rows = vec![
         ("System under test", system(run, results.system.as_ref())),
-        ("Executable", executable(results.system.as_ref())),
+        (
+            "Program",
+            program
+                .filter(|it| !it.is_empty())
+                .unwrap_or("unknown".to_owned()),
+        ),
         ("Started by", visible(&run.command.join(" "), 300)),
         ("Nodes", format!("{}, one process each", names(&run.nodes))),
         ("Network", network(&machine.network)),
@@ -228,14 +234,6 @@ fn system(run: &RunInfo, known: Option<&SystemRow>) -> String {
     let mut parts = vec![visible(&run.system, 60)];
     parts.extend(version.map(|version| visible(version, 60)));
     parts.join(" · ")
-}
-
-/// The file that the nodes execute, which for a script is its interpreter: `/usr/bin/python3.11 · SHA-256 9f41c07e1122…`.
-fn executable(known: Option<&SystemRow>) -> String {
-    match known.and_then(|it| it.program.as_ref().zip(it.sha256.as_ref())) {
-        Some((path, digest)) => format!("{} · SHA-256 {}", visible(path, 200), visible(digest, 12)),
-        None => "unknown".to_owned(),
-    }
 }
 
 /// Version and commit of the harness, and the seed: `0.4.0 (a41c9e2) · seed 7`.
