@@ -37,7 +37,7 @@ pub use retries::{Retries, RetryControl};
 pub use spec::ClientSpec;
 pub use stepped::StepSignal;
 pub use subscription::{Subscription, SubscriptionSource};
-pub use workload::{Backlog, DecreeResults, Resources};
+pub use workload::{Backlog, DecreeResults, LastValues, Resources};
 
 use crate::plan::workload::PlannedOperation;
 use anyhow::Result;

@@ -1,7 +1,7 @@
 //! The options and the state that all clients of a run share.
 
 use super::protocol::text::Terminals;
-use super::{Backlog, DecreeResults, Framing, KeyShift, Resources, StepSignal};
+use super::{Backlog, DecreeResults, Framing, KeyShift, LastValues, Resources, StepSignal};
 use crate::recorder::Recorder;
 use checker::Model;
 use cluster::{Access, Cluster};
@@ -29,6 +29,8 @@ pub struct ClientSpec {
     pub keeps_exchanges: bool,
     /// Tracks the messages that queues have acknowledged but not delivered.
     pub backlog: Arc<Backlog>,
+    /// The values that a compare-and-set expects.
+    pub last_values: Arc<LastValues>,
     /// How the system ends its responses in raw text.
     pub framing: Arc<Framing>,
     /// Shared counters for clients that run jobs under a lock.

@@ -18,19 +18,16 @@ mod transaction;
 pub use backlog::Backlog;
 pub use decree::DecreeResults;
 pub use job::Resources;
-pub use request::Request;
+pub use request::{LastValues, Request};
 
 use super::{Client, Outcome, numbers};
 use history::EventType;
 use lock::HeldLock;
 use serde_json::Value;
-use std::collections::HashMap;
 
 /// The state that workloads keep in a client between its operations.
 #[derive(Default)]
 pub struct WorkloadState {
-    /// The last value that this client saw for each key, for compare-and-set.
-    last_values: HashMap<u64, Value>,
     /// The lock that this client holds, or may hold.
     held_lock: Option<HeldLock>,
     /// Number of owner names that this client has used for locks.
@@ -48,10 +45,9 @@ pub struct WorkloadState {
 }
 
 impl WorkloadState {
-    /// Forgets the values and the lock, as a client that was killed would.
+    /// Forgets the lock, as a client that was killed would.
     pub fn restart(&mut self) {
         self.held_lock = None;
-        self.last_values.clear();
     }
 }
 
@@ -124,7 +120,8 @@ impl Client {
         self.spec.backlog.complete(built_in, key, outcome.kind, message);
         if outcome.kind == EventType::Ok && self.spec.operations.has("cas") {
             // The result of an update may be just an acknowledgement, so remember its argument.
-            self.remember_value(f, key, if argument.is_null() { value } else { argument });
+            let seen = if argument.is_null() { value } else { argument };
+            self.spec.last_values.remember(f, key, seen);
         }
     }
 }

@@ -256,6 +256,7 @@ impl Session {
             fences_reads: false,
             retried_functions: Vec::new(),
             backlog: Arc::default(),
+            last_values: Arc::default(),
             framing: Arc::default(),
             resources: None,
             // The doctor's checks explain malformed results themselves.

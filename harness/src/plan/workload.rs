@@ -131,8 +131,8 @@ pub enum Argument {
     Fixed(Value),
     /// A value of a custom workload that may be sent repeatedly, so each request needs [`numbered`].
     Unnumbered(Value),
-    /// Compare-and-set from the value that the client last saw to this value: `[seen, new]`. A client that
-    /// has seen no value reads instead.
+    /// Compare-and-set from the value that any client last saw to this value: `[seen, new]`. It is a
+    /// write if none has seen a value.
     Replace(Value),
     /// A new owner name for a lock. A client that holds a lock, or may hold one, releases it
     /// instead.
@@ -291,7 +291,7 @@ pub const ALL: [Kind; 16] = [
     },
     Kind {
         name: "cas-register",
-        about: "register, and compare-and-set of the value that the client last saw",
+        about: "register, and compare-and-set of the value that a client last saw",
         functions: &["write", "cas", "read"],
         optional: &[],
         returning: &["read"],

@@ -2,10 +2,12 @@
 
 use crate::client::{Client, DecreeResults};
 use crate::plan::workload::{Argument, PlannedOperation, is_update, numbered};
+use crate::process::mutex::lock;
 use serde_json::{Value, json};
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
 
-/// A client remembers the last value of at most this many keys.
+/// The last values of at most this many keys are kept.
 const LAST_VALUES_MAX: usize = 1024;
 
 /// A planned operation with its actual function, key and argument.
@@ -15,17 +17,36 @@ pub struct Request {
     pub argument: Value,
 }
 
-impl Request {
-    /// A compare-and-set from the `last` value that the client saw to a `new` value, or a read if the client
-    /// has seen none.
-    fn replace(f: &'static str, key: u64, new: &Value, last: Option<&Value>) -> Request {
-        let (f, argument) = match last {
+/// The last value that any client saw for each key. A key lives too briefly for one client to use it twice.
+#[derive(Default)]
+pub struct LastValues(Mutex<HashMap<u64, Value>>);
+
+impl LastValues {
+    /// Remembers the value of a key after a successful operation.
+    pub(super) fn remember(&self, f: &str, key: u64, value: &Value) {
+        let current = if f == "cas" { &value[1] } else { value };
+        if current.is_null() {
+            return;
+        }
+        let mut values = lock(&self.0);
+        // Clients rarely return to old keys.
+        if values.len() >= LAST_VALUES_MAX {
+            values.clear();
+        }
+        values.insert(key, current.clone());
+    }
+
+    /// A compare-and-set from the last value to a `new` one, or a write if the key has no known value.
+    fn replace(&self, f: &'static str, key: u64, new: &Value) -> Request {
+        let (f, argument) = match lock(&self.0).get(&key) {
             Some(last) => (f, json!([last, new])),
-            None => ("read", Value::Null),
+            None => ("write", new.clone()),
         };
         Request { f, key, argument }
     }
+}
 
+impl Request {
     pub fn is_update(&self) -> bool {
         is_update(self.f, &self.argument)
     }
@@ -52,7 +73,7 @@ impl Client {
         match &operation.argument {
             Argument::Fixed(value) => request(f, value.clone()),
             Argument::Unnumbered(value) => request(f, numbered(value)),
-            Argument::Replace(new) => Request::replace(f, key, new, self.workload.last_values.get(&key)),
+            Argument::Replace(new) => self.spec.last_values.replace(f, key, new),
             Argument::Revision { is_deletion } => {
                 request(f, self.spec.recorder.latest_revision(*is_deletion).into())
             }
@@ -62,19 +83,6 @@ impl Client {
             },
         }
     }
-
-    /// Remembers the value of a key after a successful operation.
-    pub(super) fn remember_value(&mut self, f: &str, key: u64, value: &Value) {
-        let current = if f == "cas" { &value[1] } else { value };
-        if current.is_null() {
-            return;
-        }
-        // Clients rarely return to old keys.
-        if self.workload.last_values.len() >= LAST_VALUES_MAX {
-            self.workload.last_values.clear();
-        }
-        self.workload.last_values.insert(key, current.clone());
-    }
 }
 
 #[cfg(test)]
@@ -82,12 +90,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_compare_and_set_without_a_known_value_is_a_read_and_no_update() {
-        let last = json!(4);
-        let request = |last| Request::replace("cas", 7, &json!(5), last);
-        let (known, unknown) = (request(Some(&last)), request(None));
-        assert_eq!((known.f, &known.argument), ("cas", &json!([4, 5])));
-        assert_eq!((unknown.f, &unknown.argument), ("read", &Value::Null));
-        assert!(known.is_update() && !unknown.is_update());
+    fn a_compare_and_set_expects_the_last_value_of_its_key_and_is_a_write_without_one() {
+        let values = LastValues::default();
+        let request = |key| {
+            let request = values.replace("cas", key, &json!(5));
+            (request.f, request.argument)
+        };
+        values.remember("cas", 7, &json!([3, 4]));
+        values.remember("read", 8, &Value::Null);
+        assert_eq!(request(7), ("cas", json!([4, 5])));
+        assert_eq!(request(8), ("write", json!(5)));
     }
 }

@@ -32,7 +32,7 @@ pub fn register() -> Recipe {
     }
 }
 
-/// Writes, reads, and compare-and-set of the value that the client last saw.
+/// Writes, reads, and compare-and-set of the value that a client last saw.
 pub fn cas_register() -> Recipe {
     Recipe {
         draw: |rng, number| match rng.random_range(0..4) {

@@ -46,6 +46,7 @@ pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: 
             .map(WorkloadRecipe::retried_functions)
             .unwrap_or_default(),
         backlog: Arc::default(),
+        last_values: Arc::default(),
         framing: Arc::default(),
         resources: has_jobs.then(|| Arc::new(Resources::new(plan.kind.name == "fenced-jobs", work))),
         model: plan.kind.model,

@@ -174,5 +174,8 @@ fn soak_timed_faults_find_a_raft_that_never_fails_over_and_pass_one_that_does() 
             &format!("{test} --steps off --node-count {nodes} --rate 50 --fail-fast"),
         );
         assert_eq!(text.contains("STALL"), code == 2, "{text}");
+        // With many clients and short-lived keys, a client seldom knows a value from its own operations.
+        let failures = |f: &str| place.results()["ops"]["by_f"][f]["fail"].as_u64().unwrap();
+        assert!(code == 2 || failures("cas") * 20 > failures("write"), "{text}");
     });
 }
