@@ -12,7 +12,7 @@ use super::{Mode, Plan, SUBSCRIBERS_PER_NODE, draw_seed, schedule, systems};
 use anyhow::{Context, Result, bail};
 use checker::Model;
 use cluster::Backend;
-use descriptor::{Operations, System};
+use descriptor::{Operations, ServedBy, System};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -132,17 +132,18 @@ fn choose_workload(config: &mut RunConfig, system: &mut System) -> Result<Chosen
     let mut chosen = workload::choose(&config.system, config.workload.as_deref(), system)?;
     // A schedule or a step file without a workload was made for `register`.
     let is_free = config.workload.is_none() && config.schedule.is_none();
-    // The other section replaces `register` only if it declares the same promises.
-    let promises = |name: &str| {
-        let recipe = system.workloads.get(name)?;
-        Some((
-            recipe.served_by,
-            &recipe.consistency,
-            recipe.reads_may_lag,
-            recipe.retries,
-        ))
-    };
-    if is_free && chosen.name == "register" && promises("cas-register") == promises("register") {
+    // The other section replaces `register` only if it has the keys that the system needs there.
+    let sections = system
+        .workloads
+        .get("register")
+        .zip(system.workloads.get("cas-register"));
+    let has_same_keys = sections.is_some_and(|(plain, cas)| {
+        (plain.served_by == ServedBy::EveryNode || plain.served_by == cas.served_by)
+            && (plain.consistency.is_none() || plain.consistency == cas.consistency)
+            && (!plain.reads_may_lag || cas.reads_may_lag)
+            && (!plain.retries || cas.retries)
+    });
+    if is_free && chosen.name == "register" && has_same_keys {
         config.workload = Some("cas-register".to_owned());
         chosen = workload::choose(&config.system, config.workload.as_deref(), system)?;
     }

@@ -140,6 +140,8 @@ fn soak_the_power_fails_between_a_response_and_its_sync() {
         "--nemesis kill,disk",
     );
     assert!(verbs(&place).contains(&"deliver-and-cut-power".to_owned()));
+    // The last run was on the correct program.
+    place.expect(1, "replay latest:invalid");
     assert!(place.results()["steps"]["unsynced"][0]["entries"][0].is_string());
 }
 

@@ -63,6 +63,14 @@ fn a_promise_of_register_alone_keeps_that_workload() {
         );
         let text = place.expect_words(0, &test);
         assert!(text.contains("(see --workload): cas-register."), "{text}");
+        // Advice from a run of cas-register adds the key there.
+        let header = "[workload.cas-register]";
+        place.write(
+            "system.toml",
+            &descriptor.replace(header, &format!("{header}\n{key}")),
+        );
+        let text = place.expect_words(0, &test);
+        assert!(text.contains("(see --workload): register."), "{text}");
     }
 }
 
