@@ -3,7 +3,7 @@
 # From an unpacked release archive:
 #   podman build -t harness --target packaged -f Dockerfile harness-VERSION-TRIPLE
 
-FROM docker.io/library/rust:1.95-slim AS build
+FROM docker.io/library/rust:1.100-slim AS build
 WORKDIR /src
 COPY . .
 RUN cargo build --release --locked -p harness

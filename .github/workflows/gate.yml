@@ -16,7 +16,7 @@ jobs:
     timeout-minutes: 90
     # The tests are written for the packages of Debian 12, and create namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --volume /tmp --volume /var/tmp
     steps:
       - uses: actions/checkout@v6
@@ -27,6 +27,9 @@ jobs:
         run: |
           rustup component add clippy rustfmt
           echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
       - name: Check that Cargo.lock is current
         run: cargo fetch --locked
       - run: .ci/run
@@ -34,7 +37,7 @@ jobs:
     runs-on: ubuntu-24.04-arm
     timeout-minutes: 30
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --volume /tmp
     steps:
       - uses: actions/checkout@v6

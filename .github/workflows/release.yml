@@ -17,8 +17,8 @@ jobs:
       - uses: actions/checkout@v6
       - name: Install Rust and the linker for arm64
         run: |
-          rustup toolchain install 1.95 --profile minimal --target aarch64-unknown-linux-gnu
-          rustup default 1.95
+          rustup toolchain install 1.100 --profile minimal --target aarch64-unknown-linux-gnu
+          rustup default 1.100
           # The release includes the source of glibc. APT has that only for current packages, so libc6-dev is upgraded.
           sudo sed -i 's/^Types: deb$/Types: deb deb-src/' /etc/apt/sources.list.d/ubuntu.sources
           sudo apt-get update

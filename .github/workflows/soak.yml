@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 180
     # The tests are written for the packages of Debian 12, and create namespaces and mounts.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --volume /tmp --volume /var/tmp
     steps:
       - uses: actions/checkout@v6

@@ -68,7 +68,7 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::Docs { page } => Ok(docs::docs(page.as_deref())),
             Command::PaxosNode(options) => Ok(paxos_node::run(options)),
         };
-        let code = code.unwrap_or_else(|error| fail(&error));
+        let code = code.unwrap_or_else(|error| fail(&error).into());
         if has_verdict {
             code
         } else {
@@ -131,12 +131,17 @@ fn print_results_of_command(
     results.exit_code
 }
 
-/// Prints an error with its causes and returns the exit code for errors.
-fn fail(error: &anyhow::Error) -> ExitCode {
+/// Prints an error with its causes.
+fn print_error(error: &anyhow::Error) {
     // Error texts may quote files and nodes, so they must not control the terminal.
     let is_unsafe = |c: char| c.is_control() && c != '\n';
     eprintln!("error: {}", error_text(error).replace(is_unsafe, "\u{fffd}"));
-    ExitCode::from(exit::ERROR)
+}
+
+/// Prints an error and returns the exit code for errors.
+fn fail(error: &anyhow::Error) -> u8 {
+    print_error(error);
+    exit::ERROR
 }
 
 /// Returns the history file that the user names, and its run if it belongs to a stored one.

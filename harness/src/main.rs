@@ -33,6 +33,7 @@ mod commands;
 use cli::Parsed;
 use process::{exit, stdout};
 use std::process::ExitCode;
+use workspace_hack as _;
 
 fn main() -> ExitCode {
     exit::install_panic_hook();

@@ -179,7 +179,7 @@ pub struct FinishedRun {
 pub struct FailedRun {
     pub error: anyhow::Error,
     /// Options and directory of the run, if it got far enough to record a history.
-    pub stored: Option<(RunInfo, RunDir)>,
+    pub stored: Option<Box<(RunInfo, RunDir)>>,
 }
 
 impl From<anyhow::Error> for FailedRun {

@@ -125,7 +125,7 @@ fn is_directory(path: &Path) -> bool {
 fn walk(directory: &Path) -> Vec<(PathBuf, fs::Metadata)> {
     let entries = WalkDir::new(directory).min_depth(1).into_iter().flatten();
     let files = entries.filter(|entry| !entry.file_type().is_dir());
-    let with_metadata = |file: DirEntry| Some((file.path().to_owned(), file.metadata().ok()?));
+    let with_metadata = |file: DirEntry| Some((file.path().to_owned(), file.path().symlink_metadata().ok()?));
     files.filter_map(with_metadata).collect()
 }
 

@@ -317,12 +317,11 @@ fn second_result(
         format!("pass --map {name}=value if it is the result")
     } else if is_flag && (content == false || content == 0) {
         format!("pass --map {name}=value --map {f}.result=applied if it says whether the update took effect")
-    } else if let Some(word) = content.as_str().filter(|word| is_status && is_failure(word)) {
+    } else {
+        let word = content.as_str().filter(|word| is_status && is_failure(word))?;
         format!(
             "record `fail` or `info` if the operation did not succeed, pass --map {name}:{word}=info if it may have"
         )
-    } else {
-        return None;
     };
     Some(format!(
         "the field `{name}` of this `ok` could change the verdict; {remedy}, or --map {name}=none to ignore it"

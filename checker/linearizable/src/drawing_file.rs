@@ -35,18 +35,15 @@ fn write(violation: &Violation) -> io::Result<Box<Path>> {
     Ok(path.into())
 }
 
-/// Cargo's target directory, given a test program in it: `target/debug/deps/queue-0123456789abcdef`.
+/// Cargo's target directory, given a test program in it: `target/debug/build/PACKAGE/HASH/out/PROGRAM`.
 fn target_directory(program: &Path) -> Option<&Path> {
     let is_tagged = |directory: &&Path| directory.join("CACHEDIR.TAG").is_file();
     // Cargo does not tag a directory that already existed.
-    let above_deps = || {
-        program
-            .parent()
-            .filter(|directory| directory.ends_with("deps"))?
-            .ancestors()
-            .nth(2)
+    let above_build = || {
+        let build = program.ancestors().nth(4).filter(|it| it.ends_with("build"))?;
+        build.ancestors().nth(2)
     };
-    program.ancestors().skip(1).find(is_tagged).or_else(above_deps)
+    program.ancestors().skip(1).find(is_tagged).or_else(above_build)
 }
 
 /// Name of the file for a test: `queue.tests.two_clients.svg`. Test threads are named after tests.
@@ -97,7 +94,7 @@ mod tests {
 
     #[test]
     fn each_test_has_a_separate_file() {
-        let program = Path::new("/project/target/debug/deps/my_queue-0123456789abcdef");
+        let program = Path::new("/project/target/debug/build/queues/0123abcd/out/my_queue-0123abcd");
         assert_eq!(target_directory(program), Some(Path::new("/project/target")));
         assert_eq!(target_directory(Path::new("/project/my_queue")), None);
         let name = file_name(program, Some("tests::case_1::<../a b>"));

@@ -86,9 +86,9 @@ pub(crate) fn as_argument(json: &str) -> Option<String> {
     match text {
         // The string `true` would be parsed as JSON.
         Some(text) if is_word(&text) && serde_json::from_str::<serde_json::Value>(&text).is_err() => {
-            Some(text).filter(|_| is_short)
+            is_short.then_some(text)
         }
-        _ => Some(json.to_owned()).filter(|_| is_short && is_number),
+        _ => (is_short && is_number).then(|| json.to_owned()),
     }
 }
 

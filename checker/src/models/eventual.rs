@@ -338,7 +338,7 @@ fn possible_sums(sum: i128, mut optional: Vec<i128>) -> Option<RangeInclusiveSet
     const RANGES_MAX: usize = 100_000;
     // Small amounts close the gaps, so that few ranges remain.
     optional.sort_by_key(|amount| amount.unsigned_abs());
-    let (mut sums, mut ranges) = (RangeInclusiveSet::from_iter([sum..=sum]), 0);
+    let (mut sums, mut ranges) = (RangeInclusiveSet::from_iter(std::iter::once(sum..=sum)), 0);
     for amount in optional {
         ranges += sums.len() - 1;
         if ranges > RANGES_MAX {

@@ -58,7 +58,7 @@ impl RegisterStep {
 }
 
 pub type Op = Arc<[RegisterStep]>;
-pub type Response = SmallVec<[Value; 2]>;
+pub type Response = SmallVec<Value, 2>;
 
 #[derive(Clone, Debug)]
 pub struct MultiRegister<'h> {
@@ -73,7 +73,7 @@ impl SequentialSpec for MultiRegister<'_> {
     type Input = Op;
     type Output = Response;
     /// The value of each register, if known.
-    type State = SmallVec<[Option<Value>; 4]>;
+    type State = SmallVec<Option<Value>, 4>;
 
     fn initial(&self) -> Self::State {
         self.initial.iter().copied().collect()
@@ -168,8 +168,8 @@ impl SequentialSpec for MultiRegister<'_> {
 }
 
 /// The registers and values that a call read, except for reads of its own writes.
-fn reads(call: &Call<Op, Response>) -> SmallVec<[(u32, Value); 4]> {
-    let mut written: SmallVec<[u32; 4]> = SmallVec::new();
+fn reads(call: &Call<Op, Response>) -> SmallVec<(u32, Value), 4> {
+    let mut written: SmallVec<u32, 4> = SmallVec::new();
     let mut read = SmallVec::new();
     let mut returned = call.output.iter().flatten();
     for step in call.input.iter() {

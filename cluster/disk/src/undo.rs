@@ -94,7 +94,7 @@ impl UndoStore {
         let cost = bytes.len() as u64 + ENTRY_BYTES;
         let fits = |used: u64| (used + cost <= self.limits.memory).then_some(used + cost);
         let (relaxed, memory) = (Ordering::Relaxed, &self.in_memory);
-        if memory.fetch_update(relaxed, relaxed, fits).is_ok() {
+        if memory.try_update(relaxed, relaxed, fits).is_ok() {
             return Ok(Some(OldBytes::Memory(bytes.into_boxed_slice())));
         }
         lock(&self.overflow).keep(&bytes, self.limits.file)

@@ -329,11 +329,11 @@ impl Volume {
     }
 
     /// Finds the next data or hole at or after an offset.
-    pub fn seek(&self, id: Id, offset: i64, whence: Whence) -> Result<i64, Errno> {
+    pub fn seek(&self, id: Id, offset: u64, whence: Whence) -> Result<u64, Errno> {
         let (file, body) = self.backing_file(id)?;
         // Saving old bytes also moves the position of the descriptor.
         let _open = lock(&body);
-        lseek(&*file, offset, whence)
+        lseek(&*file, offset.cast_signed(), whence).map(i64::cast_unsigned)
     }
 
     /// Statistics of the underlying file system.

@@ -5,7 +5,7 @@
 //!
 //! Read next: `crate::batch::replay` for the command line of a replay, `results::replays` for the counts.
 
-use super::{fail, json, print};
+use super::{json, print, print_error};
 use crate::analysis;
 use crate::batch::child;
 use crate::batch::series::Tally;
@@ -48,7 +48,7 @@ pub fn confirm(options: &TestOptions) {
     let format = (options.format == Format::Human).then_some(ListFormat::Human);
     if let Err(error) = repeat(&replay, format) {
         // The original violation remains, so this error does not change the exit code.
-        fail(&error);
+        print_error(&error);
     }
 }
 

@@ -7,7 +7,7 @@ mod again;
 mod series;
 mod suite;
 
-use super::{fail, print_results_of_command, refuse, replay};
+use super::{fail, print_error, print_results_of_command, refuse, replay};
 use crate::analysis;
 use crate::cli::{TestCommand, TestOptions};
 use crate::plan::config::{RunConfig, Seed};
@@ -190,12 +190,7 @@ fn run_once(plan: Plan, options: &TestOptions, network: &Decision) -> u8 {
     if backend.needs_sandbox {
         clean_up();
     }
-    code.unwrap_or_else(|error| failed(&error))
-}
-
-fn failed(error: &anyhow::Error) -> u8 {
-    fail(error);
-    exit::ERROR
+    code.unwrap_or_else(|error| fail(&error))
 }
 
 /// Runs the plan, and prints and stores its results. Returns the exit code.
@@ -230,7 +225,7 @@ fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Opt
                         && let Err(error) = detached.run(forwards, context.interrupt).await
                     {
                         // The verdict is already final, so this error does not change the exit code.
-                        fail(&error);
+                        print_error(&error);
                     }
                     code
                 }
@@ -281,7 +276,7 @@ fn excuse_unknown(options: &TestOptions, code: u8, has_failure: bool) -> u8 {
 
 /// Prints and stores the results of a run without a verdict. Returns the exit code.
 fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) -> u8 {
-    let Some((info, directory)) = &failed_run.stored else {
+    let Some((info, directory)) = failed_run.stored.as_deref() else {
         // Programs that read the output always get a document.
         if options.format != Format::Human {
             let text = redaction::apply(&error_text(&failed_run.error)).into_owned();
@@ -290,7 +285,7 @@ fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) 
             let results = Results::error(None, &history::History::default(), sentence(first), detail);
             return publish(&results, None, options, events);
         }
-        return failed(&failed_run.error);
+        return fail(&failed_run.error);
     };
     let history = history::read_file(&directory.file("history.jsonl")).unwrap_or_default();
     // Redact before truncating the sentence, so that no part of a secret remains.

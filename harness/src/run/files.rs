@@ -125,7 +125,7 @@ impl RunFiles {
             }),
             Err(error) => Err(FailedRun {
                 error,
-                stored: Some((info, directory)),
+                stored: Some(Box::new((info, directory))),
             }),
         }
     }

@@ -88,7 +88,7 @@ requirements! {
         Debian("golang-github-canonical-go-dqlite-dev libdqlite-dev libsqlite3-dev");
     JAVA: "Java", Program("javac"), Debian("default-jdk-headless");
     NFTABLES: "nft", Program("nft"), Debian("nftables");
-    NODE: "Node", Program("node"), Debian("nodejs");
+    NODE: "Node", Program("node"), CondaForge("nodejs");
     OPENSSL: "openssl", Program("openssl"), Debian("openssl");
     PDFTOTEXT: "pdftotext", Program("pdftotext"), Debian("poppler-utils");
     PYTHON: "Python", Program("python3"), Debian("python3");

@@ -154,7 +154,7 @@ mod tests {
         fn awaits_failover(&self) -> bool {
             let count_down = |left: usize| left.checked_sub(1);
             self.0
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, count_down)
+                .try_update(Ordering::Relaxed, Ordering::Relaxed, count_down)
                 .is_ok()
         }
     }

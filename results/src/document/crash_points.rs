@@ -163,7 +163,7 @@ mod tests {
             kind: "kill".to_owned(),
             power: true,
             started_s: Some(f64::from(id)),
-            ended_s: Some(f64::from(id) + 0.1).filter(|_| unhealed != Some(id)),
+            ended_s: (unhealed != Some(id)).then_some(f64::from(id) + 0.1),
             ..fault.clone()
         };
         results.faults = (1..=3).map(failure).collect();

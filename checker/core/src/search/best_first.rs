@@ -87,7 +87,7 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
 struct Node<T> {
     state: T,
     /// The required calls that may come next, by completion. Empty if the order is complete.
-    open: SmallVec<[u32; 6]>,
+    open: SmallVec<u32, 6>,
     /// The number of calls that were invoked before the first completion in `open`.
     begun: u32,
     /// The number of required calls in the order, and the sum of their hashes.
@@ -160,7 +160,7 @@ impl<S: SequentialSpec + ?Sized> Search<'_, S> {
         let due = above
             .chain(below)
             .filter(|(distance, _)| round.is_multiple_of(distance * distance));
-        for level in due.map(|(_, (level, _))| *level).collect::<SmallVec<[u32; 8]>>() {
+        for level in due.map(|(_, (level, _))| *level).collect::<SmallVec<u32, 8>>() {
             if self.take_turn(level, OTHER_MOVES)? {
                 return Ok(true);
             }
@@ -197,7 +197,7 @@ impl<S: SequentialSpec + ?Sized> Search<'_, S> {
         if let Some(state) = after(self.spec, &from.state, call) {
             let mut node = Node {
                 state,
-                open: SmallVec::from_slice(&from.open),
+                open: from.open.clone(),
                 ..*from
             };
             self.place(&mut node, next.tried as usize);
@@ -218,7 +218,7 @@ impl<S: SequentialSpec + ?Sized> Search<'_, S> {
         if let Some(state) = state.filter(|state| *state != from.state) {
             let mut node = Node {
                 state,
-                open: SmallVec::from_slice(&from.open),
+                open: from.open.clone(),
                 used: self.optional.with(from.used, class),
                 penalty: from.penalty + age_penalty(next.tried) + OPTIONAL_PENALTY,
                 ..*from

@@ -14,7 +14,7 @@ pub struct Configuration<S> {
 
 /// Pairs of class and count: how many calls with an unknown outcome took effect. Sorted by class, without
 /// zero counts.
-pub type Used = SmallVec<[(u32, u32); 2]>;
+pub type Used = SmallVec<(u32, u32), 2>;
 
 impl<S> Configuration<S> {
     /// Number of calls of a class that have taken effect.
@@ -56,7 +56,7 @@ impl<S> Configuration<S> {
 
 /// A set of slots. It needs no heap memory for up to 128 slots.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct SlotSet(SmallVec<[u64; 2]>);
+pub struct SlotSet(SmallVec<u64, 2>);
 
 impl SlotSet {
     #[inline]

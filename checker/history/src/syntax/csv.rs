@@ -7,7 +7,7 @@ use memchr::memmem;
 use serde::de::IgnoredAny;
 use std::borrow::Cow;
 
-const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The column names must be within this many rows, and this many bytes.
 const HEADER_WITHIN_ROWS: usize = 30;
 const HEADER_WITHIN_BYTES: usize = 16 << 10;

@@ -177,7 +177,7 @@ impl<'h> Lists<'h> {
 /// The length in bytes of the longest common prefix.
 fn common_bytes(one: &[u8], other: &[u8]) -> usize {
     const STRIDE: usize = 64;
-    let chunks = one.chunks_exact(STRIDE).zip(other.chunks_exact(STRIDE));
+    let chunks = std::iter::zip(one.as_chunks::<STRIDE>().0, other.as_chunks::<STRIDE>().0);
     let whole = chunks.take_while(|(a, b)| a == b).count() * STRIDE;
     let rest = one[whole..].iter().zip(&other[whole..]);
     whole + rest.take_while(|(a, b)| a == b).count()

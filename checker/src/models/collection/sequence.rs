@@ -35,7 +35,7 @@ const STEPS_PER_CONFIGURATION: usize = 4;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Window {
     next: u32,
-    ahead: SmallVec<[u32; 6]>,
+    ahead: SmallVec<u32, 6>,
 }
 
 impl Window {
@@ -58,7 +58,7 @@ impl Window {
 
     /// The calls that can come next, which are unplaced and were invoked before the first unplaced call
     /// completed. Also returns the last point of that first call.
-    fn pending(&self, calls: &[Span]) -> (SmallVec<[u32; 16]>, u32) {
+    fn pending(&self, calls: &[Span]) -> (SmallVec<u32, 16>, u32) {
         let (mut pending, mut limit) = (SmallVec::new(), AFTER);
         for index in self.next..calls.len() as u32 {
             let call = &calls[index as usize];
@@ -92,7 +92,7 @@ struct Configuration {
     unknown_removes: u32,
     /// Number of placed additions with an unknown outcome for each class, sorted by class. They are placed in
     /// invocation order.
-    unknown_adds: SmallVec<[(u32, u32); 2]>,
+    unknown_adds: SmallVec<(u32, u32), 2>,
 }
 
 /// A member of a layer, with the trail that led to it.
@@ -258,7 +258,7 @@ impl<'a> Search<'a> {
                 .min_by_key(|index| self.adds[**index as usize].last)
                 .copied()
         };
-        let mut ready: SmallVec<[(u32, Span); 8]> = SmallVec::new();
+        let mut ready: SmallVec<(u32, Span), 8> = SmallVec::new();
         let fits = |index: &&u32| self.removes[**index as usize].first <= remove_limit;
         for index in removes.iter().filter(fits) {
             let span = self.removes[*index as usize];
@@ -290,7 +290,7 @@ impl<'a> Search<'a> {
         if let Some(remove) = self.unknown_removes.get(configuration.unknown_removes as usize)
             && self.calls[*remove as usize].invoke <= remove_limit
         {
-            let mut values: SmallVec<[Value; 8]> = SmallVec::new();
+            let mut values: SmallVec<Value, 8> = SmallVec::new();
             for index in &adds {
                 let value = self.adds[*index as usize].value;
                 if values.contains(&value) {

@@ -7,7 +7,7 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::sync::Arc;
 
 /// Possible states as JSON texts, sorted.
-pub type States = SmallVec<[Arc<str>; 1]>;
+pub type States = SmallVec<Arc<str>, 1>;
 /// The number of a function, its argument, and the number of its client if the machine uses clients.
 pub type Input = (u8, Value, Option<u32>);
 pub type Transition = (u32, Input, Option<Value>);

@@ -56,7 +56,7 @@ impl<'h> MachineObject<'h> {
         MachineObject {
             custom,
             history,
-            initial: (start.as_ref()).map(|start| memo.intern(States::from_buf([(&*start.state).into()]))),
+            initial: (start.as_ref()).map(|start| memo.intern(States::from([(&*start.state).into()]))),
             is_pure: history.functions.iter().map(is_pure).collect(),
             clients: start.filter(|start| start.uses_client).map(|_| clients.collect()),
             memo: RwLock::new(memo),
@@ -114,7 +114,7 @@ impl<'h> MachineObject<'h> {
         }
         let mut successors = States::new();
         for state in states {
-            let member = self.memo_mut().intern(States::from_buf([state]));
+            let member = self.memo_mut().intern(States::from([state]));
             if let Some(next) = self.try_step(&member, input, output)? {
                 successors.extend(self.states(&next));
             }

@@ -13,9 +13,13 @@ use std::ops::RangeInclusive;
 pub struct StatusSet(Vec<RangeInclusive<u16>>);
 
 impl StatusSet {
+    fn of_range(range: RangeInclusive<u16>) -> StatusSet {
+        StatusSet(vec![range])
+    }
+
     /// The default if a descriptor lists no statuses: `"2xx"`.
     pub(crate) fn success() -> StatusSet {
-        StatusSet(vec![200..=299])
+        StatusSet::of_range(200..=299)
     }
 
     /// Checks that the set contains a status.
@@ -67,10 +71,10 @@ impl OneOrList for StatusSet {
 
     fn of_text(class: &str) -> Result<StatusSet, Invalid> {
         if let Some(status) = status::of_grpc(class) {
-            return Ok(StatusSet(vec![status..=status]));
+            return Ok(StatusSet::of_range(status..=status));
         }
         match class.strip_suffix("xx").map(str::parse::<u16>) {
-            Some(Ok(hundreds @ 1..=5)) => Ok(StatusSet(vec![hundreds * 100..=hundreds * 100 + 99])),
+            Some(Ok(hundreds @ 1..=5)) => Ok(StatusSet::of_range(hundreds * 100..=hundreds * 100 + 99)),
             _ => Err(invalid!(
                 "{class:?} is not a class of HTTP statuses; expected {EXPECTED}"
             )),
@@ -79,7 +83,7 @@ impl OneOrList for StatusSet {
 
     fn of_number(status: i64) -> Option<Result<StatusSet, Invalid>> {
         Some(match u16::try_from(status) {
-            Ok(status @ 100..=599) => Ok(StatusSet(vec![status..=status])),
+            Ok(status @ 100..=599) => Ok(StatusSet::of_range(status..=status)),
             _ => Err(invalid!("{status} is not an HTTP status; expected {EXPECTED}")),
         })
     }

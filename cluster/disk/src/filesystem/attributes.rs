@@ -1,6 +1,6 @@
 //! Converts file attributes between FUSE and `stat`.
 
-use fuser::{FileAttr, FileType, INodeNo, TimeOrNow};
+use fuser::{FileAttr, FileType, INodeNo, Mode, TimeOrNow};
 use nix::sys::stat::{FileStat, SFlag};
 use nix::sys::time::TimeSpec;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -34,17 +34,29 @@ fn since_epoch(seconds: i64, nanoseconds: i64) -> SystemTime {
     time.and_then(|time| time.checked_add(part)).unwrap_or(UNIX_EPOCH)
 }
 
+/// The file types other than a regular file.
+const SPECIAL_TYPES: [(SFlag, FileType); 6] = [
+    (SFlag::S_IFDIR, FileType::Directory),
+    (SFlag::S_IFLNK, FileType::Symlink),
+    (SFlag::S_IFIFO, FileType::NamedPipe),
+    (SFlag::S_IFSOCK, FileType::Socket),
+    (SFlag::S_IFCHR, FileType::CharDevice),
+    (SFlag::S_IFBLK, FileType::BlockDevice),
+];
+
 pub fn kind(mode: u32) -> FileType {
-    let kind = SFlag::from_bits_truncate(mode) & SFlag::S_IFMT;
-    match kind {
-        SFlag::S_IFDIR => FileType::Directory,
-        SFlag::S_IFLNK => FileType::Symlink,
-        SFlag::S_IFIFO => FileType::NamedPipe,
-        SFlag::S_IFSOCK => FileType::Socket,
-        SFlag::S_IFCHR => FileType::CharDevice,
-        SFlag::S_IFBLK => FileType::BlockDevice,
-        _ => FileType::RegularFile,
-    }
+    let bits = SFlag::from_bits_truncate(mode) & SFlag::S_IFMT;
+    let special = SPECIAL_TYPES.iter().find(|it| it.0 == bits);
+    special.map_or(FileType::RegularFile, |it| it.1)
+}
+
+pub fn type_bits(kind: FileType) -> u32 {
+    let special = SPECIAL_TYPES.iter().find(|it| it.1 == kind);
+    special.map_or(SFlag::S_IFREG, |it| it.0).bits()
+}
+
+pub fn permissions(mode: Mode) -> u32 {
+    mode.bits().into()
 }
 
 pub fn attributes(stat: &FileStat) -> FileAttr {

@@ -1,26 +1,25 @@
 //! Translates FUSE requests into volume operations, and their results into replies.
 
-use super::attributes::{attributes, kind, negative_entry, time};
+use super::attributes::{attributes, kind, negative_entry, permissions, time, type_bits};
 use super::steps::Action;
 use super::{FuseVolume, REQUEST_BYTES_MAX};
 use crate::fault::Request;
 use crate::step::Operation;
 use crate::volume::{Attributes, Entry, Kind, Owner, Volume};
 use fuser::{
-    BsdFileFlags, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, InitFlags, KernelConfig,
-    LockOwner, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty,
-    ReplyEntry, ReplyLseek, ReplyOpen, ReplyStatfs, ReplyWrite, TimeOrNow, WriteFlags,
+    FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, InitFlags, KernelConfig, LockOwner,
+    Mode, OpenFlags, RenameFlags, ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry,
+    ReplyLseek, ReplyOpen, ReplyStatfs, ReplyWrite, SecurityContext, SetAttr, WriteFlags,
 };
 use nix::errno::Errno;
 use nix::fcntl::FallocateFlags;
-use nix::libc;
 use nix::sys::stat::FileStat;
 use nix::unistd::Whence;
 use std::cell::RefCell;
 use std::ffi::OsStr;
 use std::io;
 use std::path::Path;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 /// How long the kernel may cache names and attributes.
 const CACHE_TTL: Duration = Duration::from_secs(24 * 60 * 60);
@@ -43,6 +42,8 @@ impl Filesystem for FuseVolume {
         ] {
             let _ = config.add_capabilities(capability);
         }
+        // With this capability, the kernel reorders the parts of a direct write, and turns a short one into EIO.
+        config.remove_capabilities(InitFlags::FUSE_ASYNC_DIO);
         Ok(())
     }
 
@@ -70,30 +71,21 @@ impl Filesystem for FuseVolume {
         &self,
         _: &fuser::Request,
         inode: INodeNo,
-        mode: Option<u32>,
-        uid: Option<u32>,
-        gid: Option<u32>,
-        size: Option<u64>,
-        atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _: Option<SystemTime>,
+        changes: SetAttr,
         _: Option<FileHandle>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<SystemTime>,
-        _: Option<BsdFileFlags>,
+        _kill_suid_gid: bool,
         reply: ReplyAttr,
     ) {
         let change = Attributes {
-            mode,
-            uid,
-            gid,
-            size,
-            atime: atime.map(time),
-            mtime: mtime.map(time),
+            mode: changes.mode.map(permissions),
+            uid: changes.uid,
+            gid: changes.gid,
+            size: changes.size,
+            atime: changes.atime.map(time),
+            mtime: changes.mtime.map(time),
         };
         let set = |volume: &Volume| volume.set_attributes(inode.0, &change);
-        let stat = if let Some(size) = size {
+        let stat = if let Some(size) = changes.size {
             let action = Action::Resize { file: inode.0, size };
             self.step(action, || self.with_faults(Request::Write, |_| (), set))
         } else {
@@ -111,40 +103,48 @@ impl Filesystem for FuseVolume {
 
     fn mknod(
         &self,
-        request: &fuser::Request,
+        _: &fuser::Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
+        kind: FileType,
+        mode: Mode,
+        _umask: Mode,
         device: u32,
+        caller: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        let created = self.create_entry(parent, name, Kind::Node(mode, device), owner(request));
+        let mode = type_bits(kind) | permissions(mode);
+        let created = self.create_entry(parent, name, Kind::Node(mode, device), owner(caller));
         reply_entry(created, reply);
     }
 
     fn mkdir(
         &self,
-        request: &fuser::Request,
+        _: &fuser::Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
+        mode: Mode,
+        _umask: Mode,
+        caller: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        let created = self.create_entry(parent, name, Kind::Directory(mode), owner(request));
+        let created = self.create_entry(parent, name, Kind::Directory(permissions(mode)), owner(caller));
         reply_entry(created, reply);
     }
 
     fn symlink(
         &self,
-        request: &fuser::Request,
+        _: &fuser::Request,
         parent: INodeNo,
         name: &OsStr,
         target: &Path,
+        caller: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        let created = self.create_entry(parent, name, Kind::Symlink(target), owner(request));
+        let created = self.create_entry(parent, name, Kind::Symlink(target), owner(caller));
         reply_entry(created, reply);
     }
 
@@ -168,6 +168,7 @@ impl Filesystem for FuseVolume {
         new_parent: INodeNo,
         new_name: &OsStr,
         flags: RenameFlags,
+        _: Option<fuser::Owner>,
         reply: ReplyEmpty,
     ) {
         let flags = nix::fcntl::RenameFlags::from_bits_retain(flags.bits());
@@ -182,7 +183,7 @@ impl Filesystem for FuseVolume {
         reply_entry(linked, reply);
     }
 
-    fn open(&self, _: &fuser::Request, inode: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+    fn open(&self, _: &fuser::Request, inode: INodeNo, _: OpenFlags, _kill_suid_gid: bool, reply: ReplyOpen) {
         let opened = self.with_power(|volume| {
             self.faults.check_open()?;
             volume.open(inode.0)
@@ -195,17 +196,20 @@ impl Filesystem for FuseVolume {
 
     fn create(
         &self,
-        request: &fuser::Request,
+        _: &fuser::Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
-        _flags: i32,
+        mode: Mode,
+        _umask: Mode,
+        _: OpenFlags,
+        _kill_suid_gid: bool,
+        caller: fuser::Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
         let created = self
             .with_power(|_| self.faults.check_open())
-            .and_then(|()| self.create_entry(parent, name, Kind::File(mode), owner(request)));
+            .and_then(|()| self.create_entry(parent, name, Kind::File(permissions(mode)), owner(caller)));
         match created {
             Ok(entry) => {
                 let attributes = attributes(&entry.stat);
@@ -387,10 +391,10 @@ impl Filesystem for FuseVolume {
         _: FileHandle,
         offset: u64,
         len: u64,
-        mode: i32,
+        mode: fuser::FallocateFlags,
         reply: ReplyEmpty,
     ) {
-        let mode = FallocateFlags::from_bits_retain(mode);
+        let mode = FallocateFlags::from_bits_retain(mode.bits());
         let allocate = |volume: &Volume| {
             if !mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE) {
                 let grows = offset
@@ -411,14 +415,13 @@ impl Filesystem for FuseVolume {
         _: &fuser::Request,
         inode: INodeNo,
         _: FileHandle,
-        offset: i64,
-        whence: i32,
+        offset: u64,
+        whence: fuser::Whence,
         reply: ReplyLseek,
     ) {
         let whence = match whence {
-            libc::SEEK_DATA => Whence::SeekData,
-            libc::SEEK_HOLE => Whence::SeekHole,
-            _ => return reply.error(fuser::Errno::EINVAL),
+            fuser::Whence::Data => Whence::SeekData,
+            fuser::Whence::Hole => Whence::SeekHole,
         };
         match self.with_power(|volume| volume.seek(inode.0, offset, whence)) {
             Ok(offset) => reply.offset(offset),
@@ -452,9 +455,9 @@ fn fuse_errno(error: Errno) -> fuser::Errno {
     fuser::Errno::from_i32(error as i32)
 }
 
-fn owner(request: &fuser::Request) -> Owner {
+fn owner(caller: fuser::Owner) -> Owner {
     Owner {
-        uid: request.uid(),
-        gid: request.gid(),
+        uid: caller.uid,
+        gid: caller.gid,
     }
 }

@@ -105,7 +105,7 @@ fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
         let copy = to.join(entry.path().strip_prefix(from).expect("the walk begins there"));
         if kind.is_dir() {
             fs::create_dir(&copy)?;
-            fs::set_permissions(&copy, entry.metadata()?.permissions())?;
+            fs::set_permissions(&copy, fs::metadata(entry.path())?.permissions())?;
         } else if kind.is_symlink() {
             symlink(fs::read_link(entry.path())?, &copy)?;
         } else if kind.is_file() {

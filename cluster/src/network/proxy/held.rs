@@ -134,7 +134,7 @@ impl HeldSockets {
                 if let Some(segment) = Segment::parse(packet) {
                     let (id, result) = (segment.destination.port(), self.receive(&segment, registry));
                     self.finish(id, result);
-                    receivers.extend(Some(id).filter(|_| !segment.payload.is_empty()));
+                    receivers.extend((!segment.payload.is_empty()).then_some(id));
                 } else if datagrams::send(&self.routes, *link, packet).is_none() && link.from != link.to {
                     lock(&self.holder).note_discarded_datagram();
                 }

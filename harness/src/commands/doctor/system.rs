@@ -103,8 +103,5 @@ fn run_checks(subject: &Target, directory: &Path, site: &Site) -> u8 {
                         }
         })
     });
-    result.unwrap_or_else(|error| {
-        fail(&error);
-        exit::ERROR
-    })
+    result.unwrap_or_else(|error| fail(&error))
 }

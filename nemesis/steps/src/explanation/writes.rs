@@ -214,7 +214,7 @@ impl Write<'_> {
     pub(super) fn stored_by(&self, round: &Conversation<'_>, node: usize) -> Option<usize> {
         let first = self.first_request?;
         if first.from == node {
-            return Some(first.sent).filter(|_| round.votes_unseen(node));
+            return round.votes_unseen(node).then_some(first.sent);
         }
         let mut consents = round
             .consents()

@@ -15,12 +15,8 @@ pub fn assert_replays(recorded: &Trace, first_jump: Option<usize>, twin: &mut im
     let replayed = steps::replay(&file, twin).unwrap();
     let again = twin.trace();
     // A liveness check is one step of the file, and chooses its own calls.
-    for step in 0..recorded.lead_up() {
-        assert_eq!(
-            again.steps.get(step),
-            Some(&recorded.steps[step]),
-            "{place}, step {step}"
-        );
+    for (step, expected) in recorded.steps[..recorded.lead_up()].iter().enumerate() {
+        assert_eq!(again.steps.get(step), Some(expected), "{place}, step {step}");
     }
     assert!(replayed.is_exact(), "{place}: {}", replayed.comparison());
     assert_eq!(again.finding(), recorded.finding(), "{place}");

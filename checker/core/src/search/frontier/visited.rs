@@ -12,7 +12,7 @@ use std::hash::Hash;
 const COMPARED_MAX: usize = 64;
 
 pub(super) struct Visited<T> {
-    first: FxHashMap<(T, SlotSet), SmallVec<[Used; 1]>>,
+    first: FxHashMap<(T, SlotSet), SmallVec<Used, 1>>,
     /// The configurations beyond [`COMPARED_MAX`], which are only checked for equality.
     others: FxHashSet<Configuration<T>>,
     len: usize,

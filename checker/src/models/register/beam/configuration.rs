@@ -5,7 +5,7 @@ use crate::search::trail::START;
 use smallvec::SmallVec;
 
 /// A possible past of the register.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Configuration {
     pub value: u32,
     /// The last node in the trail of the calls that led here.
@@ -16,17 +16,7 @@ pub struct Configuration {
     /// unobserved.
     pub waived: u128,
     /// How many calls of unknown outcome have taken effect, by class; sorted.
-    pub used: SmallVec<[(u32, u32); 6]>,
-}
-
-impl Clone for Configuration {
-    fn clone(&self) -> Configuration {
-        Configuration {
-            // Copies the whole slice at once; `SmallVec::clone` copies element by element.
-            used: SmallVec::from_slice(&self.used),
-            ..*self
-        }
-    }
+    pub used: SmallVec<(u32, u32), 6>,
 }
 
 /// The pending calls by kind, and the rules of the attempt.

@@ -262,8 +262,8 @@ impl<'a> Pending<'a> {
 
     /// The values that pending calls need, and whether a pending call needs any value other than the current
     /// value.
-    fn awaited(&self, configuration: &Configuration, context: &Context) -> (SmallVec<[u32; 16]>, bool) {
-        let mut awaited = SmallVec::<[u32; 16]>::new();
+    fn awaited(&self, configuration: &Configuration, context: &Context) -> (SmallVec<u32, 16>, bool) {
+        let mut awaited = SmallVec::<u32, 16>::new();
         let any_other = self.failed & !configuration.done != 0;
         for slot in bits((self.reads | self.swaps) & !configuration.done) {
             let expected = self.table.entries[self.calls[slot] as usize].action.expected();

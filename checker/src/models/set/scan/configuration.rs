@@ -7,7 +7,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap};
 use smallvec::SmallVec;
 use std::sync::Arc;
 
-pub(super) type Indices = SmallVec<[u32; 2]>;
+pub(super) type Indices = SmallVec<u32, 2>;
 /// A persistent map, with cheap copies that share unchanged entries.
 type Map<V> = imbl::GenericHashMap<u32, V, FxBuildHasher, imbl::shared_ptr::DefaultSharedPtr>;
 
@@ -42,10 +42,10 @@ pub(super) fn need(call: &SetCall) -> Need {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pending {
     /// Updates that certainly change the element, as sorted pairs of completion and call.
-    pub must: [SmallVec<[(u32, u32); 1]>; 2],
+    pub must: [SmallVec<(u32, u32), 1>; 2],
     /// Updates that may change the element, sorted: completion, call, and whether the element has been in the
     /// update's target state at some point during the call.
-    pub can: [SmallVec<[(u32, u32, bool); 1]>; 2],
+    pub can: [SmallVec<(u32, u32, bool), 1>; 2],
     pub waits: [Indices; 2],
     pub changed: u64,
 }
@@ -72,7 +72,7 @@ pub(super) struct Configuration {
     /// change.
     pub pending: Map<Arc<Pending>>,
     /// The pending reads, each with the number of elements that still differ.
-    pub reads: SmallVec<[(u32, u32); 2]>,
+    pub reads: SmallVec<(u32, u32), 2>,
     /// The node of the last placed call in the trail.
     pub by: u32,
     /// The linearization time of that call.
@@ -116,7 +116,7 @@ pub(super) fn differences(members: &Members, read_set: &ReadSet) -> Vec<u32> {
 }
 
 /// A cheap summary of a configuration, which is compared before the full state.
-type Fingerprint = (u64, usize, SmallVec<[(u32, u32); 2]>);
+type Fingerprint = (u64, usize, SmallVec<(u32, u32), 2>);
 
 /// Removes duplicate configurations, and releases their trails. The trail that led to a configuration is
 /// ignored.

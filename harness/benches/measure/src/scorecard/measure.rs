@@ -201,8 +201,9 @@ mod tests {
 "#;
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("history.jsonl"), FILE).unwrap();
-        // `cargo test --workspace` builds the harness in the parent of this program's directory.
-        let harness = std::env::current_exe().unwrap().with_file_name("../harness");
+        // `cargo test --workspace` builds the harness in `debug`. This program is in `debug/build/PACKAGE/HASH/out`.
+        let program = std::env::current_exe().unwrap();
+        let harness = program.with_file_name("../../../../harness");
         let mut check = crate::child::command(&harness);
         check
             .args(["check", "history.jsonl", "--format", "json"])
