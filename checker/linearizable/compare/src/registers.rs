@@ -208,7 +208,9 @@ fn agree(row: &Row, checker: &str, ours: &[bool], others: &Verdicts) -> bool {
 
 /// Whether every register has a legal order.
 fn is_legal(history: &History) -> bool {
-    let orders = Model::CasRegister.witnesses(history, &checker::Settings::default()).unwrap();
+    let orders = Model::CasRegister
+        .witnesses(history, &checker::Settings::default())
+        .unwrap();
     orders.len() == history.keys.len()
 }
 

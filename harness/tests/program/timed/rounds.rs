@@ -136,8 +136,9 @@ fn state_that_survives_the_reset_is_an_error_and_not_a_violation() {
 #[ignore = "needs several rounds that wait for an election"]
 fn soak_the_advised_failover_time_lets_each_round_wait_for_its_election() {
     let place = Place::new();
-    // Only the first election is quick.
+    // Only the first election is quick. Its mark is a real file, because each round gets a new private view.
     let descriptor = r#"name = "elects"
+        real_files = true
         description = "refuses proposals until its election"
         nodes = 1
         [node]

@@ -234,7 +234,9 @@ fn soak_flags_never_wrap_at_any_page_width() {
     run.node_args = vec!["--bug".to_owned(), "accept-below-promise".to_owned()];
     results.run = Some(run);
     let coverage = evidence::coverage::Coverage::new(&history);
-    let page = results::report_html(&results, &history, None, &coverage, None).unwrap();
+    // Only a stored run has a command that replays it.
+    let directory = std::path::Path::new("store/paxos/run");
+    let page = results::report_html(&results, &history, None, &coverage, Some(directory)).unwrap();
     chrome.open(&page, "");
     let flags = "[...document.querySelectorAll('.detail .word, .replays .word')].filter((it) => it.textContent.startsWith('--'))";
     let words = chrome.evaluate(&format!("{flags}.map((it) => it.textContent)"));

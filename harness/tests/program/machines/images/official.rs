@@ -128,7 +128,9 @@ fn soak_valkey_needs_no_python_in_the_image() {
 fn soak_nats_runs_without_a_shell_or_users() {
     require(&[NAMESPACES, NATS, PYTHON]);
     let image = Layout::scratch(json!({ "Env": ["PATH=/usr/bin:/"] })).program("nats-server", "/");
-    test_in(image, &format!("nats --node-count 3 {SHORT}"), &["read", "write"]);
+    // In Debian's version, two compare-and-sets of one value can both succeed: NATS's issue 4320.
+    let options = format!("nats --node-count 3 --workload register {SHORT}");
+    test_in(image, &options, &["read", "write"]);
 }
 
 #[test]
