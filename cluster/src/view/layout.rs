@@ -93,7 +93,8 @@ impl ViewLayout {
 
     /// Adds a root for a directory, and returns whether it is new. The error is the reason why there can be none.
     ///
-    /// Chooses the highest suitable directory, because files cannot be renamed from one overlay to another.
+    /// Chooses the highest suitable directory, because files cannot be renamed from one overlay to another. It stops below
+    /// `/dev`, because the devices in an overlay cannot be opened.
     pub(super) fn cover(&mut self, dir: &Path, mounts: &MountTable) -> Result<bool, String> {
         if dir.parent().is_none() {
             return Err("the kernel allows no overlay on /".to_owned());
@@ -102,6 +103,7 @@ impl ViewLayout {
         let mut root = dir;
         while let Some(parent) = root.parent()
             && !mounts.has_mount_below(parent)
+            && !is_virtual(parent)
             && access(parent, AccessFlags::W_OK).is_ok()
             && has_known_owner(root)
         {

@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::process::Stdio;
 use std::time::Duration;
-use test_support::{NAMESPACES, PYTHON, require};
+use test_support::{NAMESPACES, PYTHON, ROOT_USER, require};
 
 const STEPS: &str = "--nemesis partition --evidence off --steps only --jobs 2";
 pub const ONE_STEP: &str = r#"{"steps": [{"do": "wait", "node": "n1"}]}"#;
@@ -65,6 +65,20 @@ fn runs_that_are_killed_at_random_moments_leave_the_files_as_they_were() {
         assert_eq!(listing(&place), before, "after {signal}");
         std::fs::remove_dir_all(place.store()).unwrap();
     }
+}
+
+#[test]
+#[ignore = "needs root, namespaces"]
+fn nodes_can_open_devices_if_dev_shm_is_no_mount() {
+    require(&[ROOT_USER]);
+    let place = Place::new();
+    let test = system(&place, "head -c 8 /dev/urandom >$DATA/random", "") + &one_step(&place);
+    let devices = "mkdir dev; mount -t tmpfs none dev; cp -a /dev/null /dev/urandom /dev/net dev; \
+                   mkdir -m 1777 dev/shm; mount --bind dev /dev";
+    shell(
+        &place,
+        &format!("unshare -m sh -ec '{devices}; {HARNESS} {test}' 2>&1"),
+    );
 }
 
 #[test]
