@@ -376,10 +376,13 @@ fn soak_a_leader_that_cannot_be_replaced_is_named_as_a_possible_liveness_bug() {
 #[ignore = "needs namespaces, Python"]
 fn soak_a_client_that_retries_by_itself_is_named_if_it_slows_down_the_search() {
     let place = Place::new();
+    // A client that sleeps is idle. This one is busy in real time, so it is slow on every machine.
     let script = "while :; do for port in 5001 5002 5003; do exec 3<>/dev/tcp/127.0.0.1/$port && echo $* >&3 && \
-                  grep -v NOT_LEADER <&3 && exit; done; sleep 3; done";
+                  grep -v NOT_LEADER <&3 && exit; done; SECONDS=0; until ((SECONDS > 15)); do :; done; done";
     place.write("client.sh", script);
-    let command = |words: &str| format!("command = ['bash', '{{dir}}/client.sh', '{words}']");
+    let command = |words: &str| {
+        format!("command = ['env', '-u', 'LD_PRELOAD', 'bash', '{{dir}}/client.sh', '{words}']")
+    };
     let (write, read) = (command("WRITE {key} {value}"), command("READ {key}"));
     let requests = [
         (r#"send = "WRITE {key} {value}\n""#, &*write),
