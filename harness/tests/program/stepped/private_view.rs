@@ -74,7 +74,7 @@ fn nodes_can_open_devices_if_dev_shm_is_no_mount() {
     let place = Place::new();
     let test = system(&place, "head -c 8 /dev/urandom >$DATA/random", "") + &one_step(&place);
     let devices = "mkdir dev; mount -t tmpfs none dev; cp -a /dev/null /dev/urandom /dev/net dev; \
-                   mkdir -m 1777 dev/shm; mount --bind dev /dev";
+                   mkdir -m 1777 dev/shm; umount --lazy /dev; mount --bind dev /dev";
     shell(
         &place,
         &format!("unshare -m sh -ec '{devices}; {HARNESS} {test}' 2>&1"),
