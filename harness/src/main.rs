@@ -33,6 +33,7 @@ mod commands;
 use cli::Parsed;
 use process::{exit, stdout};
 use std::process::ExitCode;
+// The crate has no code, so Cargo would report it as unused.
 use workspace_hack as _;
 
 fn main() -> ExitCode {

@@ -187,7 +187,7 @@ impl SteppedRounds<'_> {
         })
     }
 
-    /// Client commands and programs keep real time, and each step waits for their pauses.
+    /// Client commands and programs keep real time, and each step waits until they are idle.
     fn note_slow_clients(&self, played: &Played) {
         let operations = &*self.plan.operations;
         let are_programs = operations.are_commands() || matches!(operations, Operations::Program(_));

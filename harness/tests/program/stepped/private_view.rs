@@ -69,7 +69,7 @@ fn runs_that_are_killed_at_random_moments_leave_the_files_as_they_were() {
 
 #[test]
 #[ignore = "needs root, namespaces"]
-fn nodes_can_open_devices_if_dev_shm_is_no_mount() {
+fn nodes_can_open_devices_if_dev_shm_is_not_a_mount_point() {
     require(&[ROOT_USER]);
     let place = Place::new();
     let test = system(&place, "head -c 8 /dev/urandom >$DATA/random", "") + &one_step(&place);
