@@ -28,7 +28,8 @@ use std::os::unix::fs::FileExt;
 use std::time::Instant;
 use survival::{BLOCK_BYTES, Survival, round_out};
 
-/// Maximum number of changes in the log of a file.
+/// Maximum number of changes in the log of a file. It bounds the memory of a file that is never synced: beyond it,
+/// the changes become durable, as after a writeback.
 const CHANGES_MAX: usize = 65_536;
 
 /// A file's current and synced state.

@@ -8,7 +8,8 @@ use nix::time::{ClockId, clock_gettime};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// A start on a busy machine may take this many times its timeout.
+/// A start on a busy machine may take this many times its timeout. Without a limit, a node that spins and never gets
+/// ready could hold up the run for as long as the machine is busy.
 pub const TIMEOUT_FACTOR_MAX: u32 = 6;
 
 /// The processor time that a test of the load takes.

@@ -19,7 +19,8 @@ use disk::{Aim, CrashPoint, DiskStep, Progress, Side};
 use futures_util::future::select_all;
 use std::sync::Arc;
 
-/// The maximum number of consecutive restarts that an exploration interrupts.
+/// The maximum number of consecutive restarts that an exploration interrupts. The node then has to come up,
+/// because only its clients can show what it has lost.
 const RECOVERY_CRASHES_MAX: usize = 2;
 
 /// How the crash points during the restart of a node are chosen.

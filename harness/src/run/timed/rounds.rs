@@ -100,6 +100,7 @@ impl Rounds<'_> {
     }
 
     /// The minimum time for this many rounds: their time in the schedule, or more because of `--rate`.
+    /// Faster rounds would use up the schedule before the time limit.
     fn time_for(&self, rounds: u64) -> Duration {
         let by_rate = Duration::try_from_secs_f64(self.recorder.operations() as f64 / self.plan.config.rate);
         let by_rate = by_rate.unwrap_or_default().min(self.plan.config.time_limit);

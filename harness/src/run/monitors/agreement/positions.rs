@@ -13,7 +13,8 @@
 use super::remains::{KEPT_LINES, RecentLines, Remains, Text, shape};
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
-/// The approximate memory of each of the two maps of positions.
+/// The approximate memory of each of the two maps of positions. It bounds the memory of a long run, and holds at least
+/// 200,000 positions with lines of 60 bytes.
 const REMEMBERED_BYTES: usize = 64 << 20;
 /// The memory of a value, without its texts.
 const VALUE_BYTES: usize = 200;
