@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex};
 /// The most calls that are noted in one step, and the most paths in one set.
 const CALLS_MAX: usize = 2000;
 const PATHS_MAX: usize = 100_000;
-/// A larger write or file counts as new content.
+/// A larger write or file counts as new content, because reading it at every call would slow down the step.
 const COMPARED_BYTES_MAX: u64 = 1 << 20;
 
 /// The effect of a [`FileCall`].

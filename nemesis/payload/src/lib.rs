@@ -44,7 +44,7 @@ pub use stream::{PARTIAL_MESSAGE, Stream};
 
 /// The sizes of a length prefix.
 const PREFIX_BYTES: [usize; 3] = [2, 4, 8];
-/// The most compressed streams that are inflated from one message.
+/// The most compressed streams that are inflated from one message, which bounds the time and memory for its label.
 const STREAMS_MAX: usize = 64;
 
 /// The text of a message that needs no earlier message. `None` for binary content of an unknown format.

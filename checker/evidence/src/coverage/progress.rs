@@ -38,7 +38,7 @@ use std::collections::BTreeMap;
 /// The longest time for which a run keeps its faults until a system without `failover_ms` serves.
 pub const FAILOVER_WAIT_NS: u64 = 30_000_000_000;
 
-/// A span of at least this length is judged individually.
+/// A span of at least this length is judged individually. In a shorter span, a correct system may well serve nothing.
 const LONG_SPAN_NS: u64 = 2_000_000_000;
 const IN_LONG_SPAN: Minimum = Minimum {
     operations: 10,

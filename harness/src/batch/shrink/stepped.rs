@@ -23,7 +23,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use steps::Fate;
 
-/// The shares of the budget for the search and for the shrinking, and the longest search.
+/// The shares of the budget for the search and for the shrinking, and the longest search, which may find nothing.
 const SEARCH_SHARE: f64 = 0.25;
 const SHRINK_SHARE: f64 = 0.4;
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(60);

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// The time without faults that a system gets for its first success, in addition to its failover time.
+/// The time without faults for a first success, besides the failover time. After it, the descriptor is probably wrong.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 

@@ -8,7 +8,7 @@ use super::round::Found;
 use super::stepper::ClusterStepper;
 use steps::{Reliability, Trace};
 
-/// The replays of steps that always fail, and of other steps.
+/// The replays of steps that always fail, and of other steps, whose rate needs a larger sample.
 const REPLAYS_MIN: u32 = 5;
 const REPLAYS_MAX: u32 = 20;
 /// A test of steps with fewer replays would need very many.

@@ -19,7 +19,7 @@ use steps::{
 
 /// The most executions of a file without a usable reliability. No time limit keeps another file from that many.
 const USUAL_TRIES: usize = 10;
-/// The most executions with new seeds, if none of them plays the story of the file.
+/// The most executions with new seeds, if none of them follows the file. The right timeouts may need luck.
 const NEW_SEEDS_MAX: usize = 30;
 /// The orders up to this one have measured the reliability.
 const MEASURED_ORDERS: u64 = 1000;

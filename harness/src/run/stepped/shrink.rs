@@ -19,7 +19,7 @@ use steps::{
 
 /// A replay has to stay quick, so it tests its late messages only if it has at most this many.
 const REPLAY_EXPERIMENTS_MAX: usize = 4;
-/// The orders of threads in which a round is replayed until its finding recurs. The first is the recorded order.
+/// The orders of threads in which a round is replayed, the recorded one first. A rarer finding is too slow to shrink.
 const ORDERS_MAX: u64 = 3;
 /// Such a replay may need a few more waits.
 const EXTRA_STEPS_MAX: usize = 2;

@@ -74,6 +74,7 @@ impl AgreementMonitor {
             let is_settled =
                 behind.is_none() && (positions.first() == positions.last() || start.elapsed() > limit / 10);
             if is_settled || self.asked_may_lag == Some(true) || start.elapsed() >= limit {
+                // A member that has advanced in the second half of the time is only slow.
                 let stuck = behind
                     .filter(|it| seen[it.0].1.elapsed() >= limit / 2 && self.asked_may_lag == Some(false));
                 lock(&self.state).lag = stuck.map(|(node, others_position)| Lag {

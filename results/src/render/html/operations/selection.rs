@@ -7,7 +7,7 @@ use history::History;
 
 /// The default maximum, which browsers can still hold and draw.
 pub const OPERATIONS_MAX: usize = 1_000_000;
-/// The time kept before and after a violation.
+/// The time kept before and after a violation, which is enough to show a fault and the failover that it causes.
 const MARGIN_NS: u64 = 5_000_000_000;
 
 pub struct Selection {
