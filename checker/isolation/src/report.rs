@@ -12,7 +12,8 @@ use crate::{Anomaly, DataType, IsLate, Level, Loss, ReadError, explain, explain_
 use history::History;
 use rustc_hash::FxHashSet;
 
-/// Read atomic and causal consistency are decided for longer histories only on request.
+/// Read atomic and causal consistency are decided for longer histories only on request, because they would slow down
+/// the check of another level.
 const UNREQUESTED_TRANSACTIONS_MAX: usize = 100_000;
 /// The same limit for the entries of the vector clocks, which grow with the number of processes.
 const UNREQUESTED_CLOCK_ENTRIES_MAX: usize = 16 << 20;

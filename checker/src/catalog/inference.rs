@@ -7,7 +7,8 @@ use crate::model::Inference;
 use crate::{MalformedResponse, Model, Settings};
 use history::{History, Outcome};
 
-/// At most one in this many responses to a function may be malformed in a file from another tool.
+/// At most one in this many responses to a function may be malformed in a file from another tool. More
+/// suggest a wrong model or mapping, rather than occasional errors.
 const MALFORMED_ONE_IN: usize = 10;
 
 impl Model {

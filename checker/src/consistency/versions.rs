@@ -6,7 +6,7 @@ use crate::search::{beam, frontier};
 use crate::{Budget, CallOf, SearchResult, SequentialSpec};
 use std::collections::VecDeque;
 
-/// Largest k that is tried.
+/// Largest k that is tried. Each k needs another search, which tracks one more past state.
 pub const VERSIONS_MAX: u32 = 8;
 /// With at most this many calls, tracking all configurations is as fast as finding one order.
 const FEW_CALLS: usize = 32;

@@ -335,6 +335,7 @@ impl SumBounds {
 
 /// `sum` plus any of the `optional` amounts; `None` if that takes too long.
 fn possible_sums(sum: i128, mut optional: Vec<i128>) -> Option<RangeInclusiveSet<i128>> {
+    // Each amount can double the number of ranges, and shifting them all takes time.
     const RANGES_MAX: usize = 100_000;
     // Small amounts close the gaps, so that few ranges remain.
     optional.sort_by_key(|amount| amount.unsigned_abs());

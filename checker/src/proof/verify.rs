@@ -15,7 +15,7 @@ const STATES_MAX: usize = 20_000;
 pub(crate) const CONFIGURATIONS_MAX: usize = 500_000;
 /// Maximum number of distinct updates around a core that are counted exactly.
 const GROUPS_MAX: usize = 256;
-/// Maximum core size for the exhaustive search over all orders.
+/// Maximum core size for the exhaustive search over all orders, whose number grows with the factorial of the size.
 pub const CORE_MAX: usize = 12;
 /// Number of configurations between two checks of the time limit.
 const CONFIGURATIONS_PER_CHECK: usize = 64;

@@ -17,9 +17,11 @@ use std::time::{Duration, Instant};
 
 /// Number of the client that sends `init` to Maelstrom's nodes.
 const OPERATOR: u64 = 0;
-/// Timeout for the full readiness probe after a node with a new version has opened its `restart_port`.
+/// Timeout for the full readiness probe after a node with a new version has opened its `restart_port`. It is
+/// short, because the probe may never pass without a quorum.
 const NEW_VERSION_PROBE_MAX: Duration = Duration::from_secs(3);
-/// How long a node with a new version must keep running if its only probe is an open port.
+/// How long a node with a new version must keep running if its only probe is an open port. A server may open its
+/// port before it reads, and refuses, the old data.
 const NEW_VERSION_DELAY: Duration = Duration::from_secs(1);
 
 /// Timeout and poll interval for waiting until a closing connection releases a port.

@@ -16,7 +16,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use std::collections::{HashMap, VecDeque};
 
-/// Number of states to choose from, including the newest.
+/// Number of states to choose from, including the newest, as in Maelstrom.
 const STATES_MAX: u64 = 32;
 
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use results::Outcome;
 use std::collections::HashSet;
 use std::path::Path;
 
-/// Number of kept runs with the verdict unknown or an error.
+/// Number of kept runs with the verdict unknown or an error. A few show the cause, and all could fill the disk.
 const UNDECIDED_MAX: usize = 5;
 
 /// Removes the directories of the runs that are no longer needed from the document, and returns them. The

@@ -18,7 +18,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-/// Limits of the whole search.
+/// Limits of the whole search. It checks the file again for each remedy, while the user waits for the error.
 const CHECKS_MAX: usize = 32;
 const TIME_MAX: Duration = Duration::from_secs(20);
 /// Maximum number of remedies that are tried for one refusal.
