@@ -5,7 +5,7 @@ use crate::primary::{descriptor, only};
 use serde_json::{Value, json};
 use test_support::{NAMESPACES, require};
 
-const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "100", "--seed", "6"];
+const LOAD: [&str; 6] = ["--op-limit", "500", "--rate", "100", "--seed", "6"];
 
 /// The request time of a fault, in seconds.
 fn requested_s(run: &Run, id: u64) -> f64 {

@@ -20,8 +20,8 @@ fn assert_takes_effect_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
     let faults = [
         "--nemesis",
         kind,
-        "--time-limit",
-        "5",
+        "--op-limit",
+        "1500",
         "--seed",
         seed,
         "--evidence=relaxed",

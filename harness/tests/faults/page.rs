@@ -66,15 +66,15 @@ fn a_capture_has_the_packets_of_the_run_and_grows_with_its_length() {
         "start_ms": 100, "end_ms": 1000,
         "fault": {"kind": "packet", "links": [["n1", "n2"]], "effect": {"does": "hold"}},
     }]);
-    let capture = |time_limit: &str| {
+    let capture = |op_limit: &str| {
         let run = place.run_schedule(
             &held,
             &[
                 "--capture",
                 "--rate",
                 "300",
-                "--time-limit",
-                time_limit,
+                "--op-limit",
+                op_limit,
                 "--seed",
                 "4",
             ],
@@ -82,7 +82,7 @@ fn a_capture_has_the_packets_of_the_run_and_grows_with_its_length() {
         run.assert_no_violation();
         fs::read(run.directory.join("capture.pcapng")).unwrap()
     };
-    let (short, long) = (capture("1"), capture("3"));
+    let (short, long) = (capture("300"), capture("900"));
     assert!(packets(&short) > 500, "{} packets", packets(&short));
     assert!(
         packets(&long) > packets(&short) && long.len() > short.len(),
@@ -100,7 +100,7 @@ fn the_report_of_a_run_that_stopped_at_a_violation_says_so_and_lists_the_capture
     require(&[NAMESPACES, CHROMIUM]);
     let place = Place::new();
     let cut = json!([{
-        "start_ms": 1, "end_ms": 30_000,
+        "start_ms": 1, "end_ms": 180_000,
         "fault": {"kind": "packet", "links": [["n1", "n3"]], "effect": {"does": "drop"}},
     }]);
     let options = [
@@ -109,7 +109,7 @@ fn the_report_of_a_run_that_stopped_at_a_violation_says_so_and_lists_the_capture
         "ballot-without-node",
         "--fail-fast",
         "--time-limit",
-        "30",
+        "180",
     ];
     let run = place.run_schedule(&cut, &options);
     assert_eq!(run.code, Some(1), "{}", run.text);
@@ -117,7 +117,7 @@ fn the_report_of_a_run_that_stopped_at_a_violation_says_so_and_lists_the_capture
     let results: serde_json::Value =
         serde_json::from_slice(&fs::read(run.directory.join("results.json")).unwrap()).unwrap();
     assert_eq!(results["stopped"], "violation");
-    let cut_short = " s of 30 s: stopped at the first violation (--fail-fast).";
+    let cut_short = " s of 180 s: stopped at the first violation (--fail-fast).";
     // The page wraps flags in spans to prevent line breaks.
     let words = page.replace("<span class=\"word\">", "").replace("</span>", "");
     assert!(

@@ -16,7 +16,7 @@ fn a_power_failure_is_reported_with_the_lost_data() {
         {"start_ms": 800, "end_ms": 1200, "fault": {"kind": "kill", "nodes": ["n2"], "power": true}},
         {"start_ms": 1300, "end_ms": 1500, "fault": {"kind": "kill", "nodes": ["n1"]}},
     ]);
-    let run = place.run_schedule(&faults, &["--time-limit", "4", "--rate", "200", "--seed", "6"]);
+    let run = place.run_schedule(&faults, &["--op-limit", "800", "--rate", "200", "--seed", "6"]);
     run.assert_no_violation();
     let (failure, kill) = (run.fault(2), run.fault(3));
     assert_eq!(

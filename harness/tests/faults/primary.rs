@@ -18,7 +18,7 @@ fn schedule(run: &Run) -> Vec<Value> {
     schedule["faults"].as_array().unwrap().clone()
 }
 
-const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "100", "--seed", "6"];
+const LOAD: [&str; 6] = ["--op-limit", "500", "--rate", "100", "--seed", "6"];
 
 /// A primary query, by exit code, that succeeds only on `node`. The long timeout allows for a busy machine.
 pub fn only(node: &str) -> String {
@@ -163,7 +163,9 @@ fn soak_random_faults_query_the_primary_each_time() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n2"));
-    let run = place.run(&[&[file.as_str(), "--nemesis", "kill:primary"], &LOAD[..]].concat());
+    // A schedule for a longer time limit has only one kill in these seconds.
+    let load = ["--time-limit", "5", "--rate", "100", "--seed", "6"];
+    let run = place.run(&[&[file.as_str(), "--nemesis", "kill:primary"], &load[..]].concat());
     run.assert_no_violation();
     let hit = |fault: &&Value| fault["started_s"].is_f64();
     assert!(run.faults().iter().filter(hit).count() > 1, "{}", run.text);

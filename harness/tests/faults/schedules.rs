@@ -53,7 +53,7 @@ fn written_and_stored_schedules_are_executed_exactly() {
         {"start_ms": 300, "end_ms": 2300, "fault": third_accept},
         {"start_ms": 1000, "end_ms": 1600, "fault": cut},
     ]);
-    let run = place.run_schedule(&faults, &["--time-limit", "3", "--rate", "300", "--seed", "6"]);
+    let run = place.run_schedule(&faults, &["--op-limit", "900", "--rate", "300", "--seed", "6"]);
     run.assert_no_violation();
     let expected = [(1, pause), (2, third_accept), (3, cut)];
     assert_eq!(requested(&run), expected);
@@ -92,8 +92,8 @@ fn written_and_stored_schedules_are_executed_exactly() {
     let again = elsewhere.run(&[
         "--schedule",
         &stored,
-        "--time-limit",
-        "3",
+        "--op-limit",
+        "900",
         "--rate",
         "300",
         "--seed",
@@ -171,7 +171,7 @@ fn a_slow_start_pauses_the_node_during_startup() {
         {"start_ms": 400, "end_ms": 450, "fault": {"kind": "kill", "nodes": ["n3"], "slow_start": slow(20)}},
         {"start_ms": 500, "end_ms": 550, "fault": {"kind": "kill", "nodes": ["n4"]}},
     ]);
-    let run = place.run_schedule(&faults, &["--time-limit", "3", "--rate", "300", "--seed", "6"]);
+    let run = place.run_schedule(&faults, &["--op-limit", "900", "--rate", "300", "--seed", "6"]);
     run.assert_no_violation();
     for id in [1, 2] {
         let evidence = Run::evidence(run.fault(id));

@@ -74,7 +74,7 @@ fn a_run_keeps_a_working_copy_of_its_system() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
-    let quickly = "--workload register --nemesis none --op-limit 60 --time-limit 20";
+    let quickly = "--workload register --nemesis none --op-limit 60";
     let (_, results) = run_test(&place, &descriptor, quickly);
     assert_eq!(results["files"]["descriptor"], "system/descriptor.toml");
     assert!(place.read("report.html").contains("system/descriptor.toml"));
@@ -199,7 +199,7 @@ fn http_and_resp_need_no_client_program() {
         let directory = Path::new(&descriptor).parent().unwrap();
         assert!(!std::fs::read_to_string(&descriptor).unwrap().contains("client ="));
         assert_eq!(directory.join("server.py").exists(), language == "http");
-        let quickly = format!("--workload {workload} --nemesis none --op-limit 150 --time-limit 20");
+        let quickly = format!("--workload {workload} --nemesis none --op-limit 150");
         let (_, results) = run_test(&place, &descriptor, &quickly);
         assert_valid_history(&results, functions);
     }

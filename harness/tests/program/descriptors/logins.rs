@@ -35,7 +35,7 @@ pub fn assert_no_password(directory: &Path) {
     }
 }
 
-const SHORT_RUN: &str = "--nemesis none --node-count 1 --concurrency 1 --rate 20 --time-limit 1 --recovery-time 1 \
+const SHORT_RUN: &str = "--nemesis none --node-count 1 --concurrency 1 --rate 20 --op-limit 20 --recovery-time 1 \
                          --evidence off";
 
 /// A node that prints and stores its secrets, and operations that return them.

@@ -92,7 +92,7 @@ fn soak_a_majority_of_acceptors_is_linearizable_while_nodes_are_cut_off_killed_a
 #[ignore = "needs Python"]
 fn late_and_lost_messages_do_not_break_a_majority() {
     require(&[PYTHON]);
-    let faults = "--nemesis packet:delay+loss+reorder+rate+stutter+hold --time-limit 6";
+    let faults = "--nemesis packet:delay+loss+reorder+rate+stutter+hold --op-limit 500";
     assert_no_violation("lin_kv.py", &format!("{faults} --workload lin-kv --seed 3"));
 }
 
@@ -352,7 +352,7 @@ fn a_command_for_maelstrom_runs_as_it_was_typed_or_copied() {
     let node = executable(&place, WITH_GREETING);
     // A program name without a directory, and typographic dashes instead of hyphens.
     let options = "test -w echo --bin node.sh --node-count 2 --latency 5 –-latency-dist exponential —-nemesis partition \
-                   --nemesis-interval fixed:500ms --time-limit 3 --progress none";
+                   --nemesis-interval fixed:500ms --op-limit 150 --progress none";
     let mut command = place.command(&options.split_whitespace().collect::<Vec<_>>());
     command.current_dir(place.directory.path());
     command.env("GREETING", "hello").env("HARNESS_RATE", "50");

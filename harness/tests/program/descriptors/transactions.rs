@@ -35,7 +35,7 @@ fn a_correct_database_is_valid_at_the_level_of_its_descriptor() {
 fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_its_cycle_is_drawn() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    let options = "--set isolation=snapshot-isolation --isolation serializable --time-limit 20 --fail-fast";
+    let options = "--set isolation=snapshot-isolation --isolation serializable --time-limit 3m --fail-fast";
     let (code, results) = run_test(&place, options);
     assert_eq!(code, Some(1), "{results}");
     let violation = &results["violations"][0];

@@ -54,7 +54,7 @@ fn a_remote_cluster_is_tested_like_a_local_one_and_cleaned_up() {
     for seed in 1..=bound("HOST_SEEDS", 1) {
         let results = run_test(
             &lab,
-            &format!("--nemesis partition,kill,pause --time-limit 6 --rate 300 --seed {seed}"),
+            &format!("--nemesis partition,kill,pause --op-limit 1500 --rate 300 --seed {seed}"),
         );
         assert_eq!(
             results["violations"].as_array().map(Vec::len),

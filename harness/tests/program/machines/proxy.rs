@@ -17,8 +17,8 @@ const THREE_NODES: [&str; 7] = [
     "proxy",
     "--node-count",
     "3",
-    "--time-limit",
-    "5",
+    "--op-limit",
+    "1500",
 ];
 
 #[test]

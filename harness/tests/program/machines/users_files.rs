@@ -163,13 +163,18 @@ fn clock_and_disk_faults_work_in_the_private_view() {
     let files = UsersFiles::new(&place);
     shell(&place, CREATE);
     let (test, before) = (system(&place, CHANGE, ""), shell(&place, LISTING));
-    let faults = "--nemesis clock,disk,kill --nemesis-interval 0.3 --steps off --seed 1";
+    // With all forms of `kill`, the run would begin with seconds of crash points and no other fault.
+    let faults = "--nemesis clock,disk,kill:one+all --nemesis-interval 0.3 --steps off --seed 1";
     place.expect(
         0,
-        &format!("{test} {faults} --rate 20 --time-limit 4 --evidence off"),
+        &format!("{test} {faults} --rate 20 --op-limit 80 --evidence off"),
     );
-    let history = place.read("history.jsonl");
-    assert!(history.contains("clock") && history.contains("disk"), "{history}");
+    let results = place.results();
+    for kind in ["clock", "disk"] {
+        let mut faults = results["faults"].as_array().unwrap().iter();
+        let has_begun = faults.any(|fault| fault["kind"] == kind && fault["started_s"].is_number());
+        assert!(has_begun, "{kind}: {}", results["faults"]);
+    }
     let doctor = test.replacen("test", "doctor", 1);
     place.expect(0, &format!("{doctor} --with clock,disk"));
     assert_eq!(shell(&place, LISTING), before);

@@ -152,7 +152,7 @@ fn cut_lines_and_new_rounds_accuse_no_node_and_an_unused_pattern_is_named() {
 fn a_log_without_a_read_is_judged_by_its_lines() {
     let place = Place::new();
     let test = |statement| printing(&place, fixed_program(), statement, &descriptor(&[APPLIED], false));
-    let timed = format!("{TIMED} --nemesis none --time-limit 3");
+    let timed = format!("{TIMED} --nemesis none --op-limit 90");
     for options in [STEPS, &timed] {
         let text = place.expect_words(0, &format!("{} {options}", test(PRINT)));
         assert!(text.contains("The nodes agreed in"), "{text}");

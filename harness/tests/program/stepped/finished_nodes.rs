@@ -6,7 +6,7 @@ use test_support::{NAMESPACES, PYTHON, require};
 
 const STEPS: &str =
     "--nemesis partition,kill --steps only --jobs 1 --time-limit 10m --round-limit 8 --no-shrink";
-const TIMED: &str = "--nemesis none --steps off --time-limit 3";
+const TIMED: &str = "--nemesis none --steps off --op-limit 250";
 
 /// The same program with reads from its output, which has a decision only just before an exit.
 fn printing(place: &Place) -> String {

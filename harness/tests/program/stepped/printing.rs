@@ -5,7 +5,7 @@ use crate::stepped::logs::{changed, example, fixed_program, tutorial};
 use serde_json::Value;
 use test_support::{CPP, GO, JAVA, NAMESPACES, NODE, PYTHON, STRACE, require};
 
-const TIMED: &str = "--steps off --nemesis none --time-limit 3 --rate 60 --evidence off";
+const TIMED: &str = "--steps off --nemesis none --op-limit 180 --rate 60 --evidence off";
 const STEPS: &str = "--steps only --jobs 1 --time-limit 5m --seed 1 --no-shrink";
 const APPLY: &str = "def apply(self, command: str) -> str:";
 const PATTERN: &str = "\n[[node.agreement]]\nlog = 'applied (?<at>\\d+): (?<value>.*)'\n";
@@ -134,7 +134,7 @@ fn a_follower_that_stops_applying_after_an_exception_is_a_stall() {
     let test = subject(&place, "true", "python3 printer.py");
     let text = place.expect_words(
         2,
-        &format!("{test} --steps off --nemesis none --time-limit 8 --set bug=dies"),
+        &format!("{test} --steps off --nemesis none --op-limit 800 --rate 100 --set bug=dies"),
     );
     assert!(
         text.contains("n3 printed no compared line after its exception") && text.contains("KeyError"),

@@ -62,11 +62,14 @@ fn every_flag_and_descriptor_key_has_one_meaning_in_stepped_rounds() {
     );
 }
 
+/// A search exceeds so short a limit by up to 40 s, until it has the rounds that a verdict needs.
+const UNTIL_VERDICT: &str = "--time-limit 4";
+
 /// The steps alone have to earn their verdict. Short timed parts lack evidence, so they only must find nothing.
-fn assert_valid_with_and_without_steps(place: &Place, test: &str) {
+fn assert_valid_with_and_without_steps(place: &Place, test: &str, search_limit: &str) {
     let test = format!("{test} --seed 1 --rate 40");
     place.expect(0, &format!("{test} --steps off --time-limit 2 --evidence off"));
-    let text = place.expect_words(0, &format!("{test} --steps only --time-limit 4"));
+    let text = place.expect_words(0, &format!("{test} --steps only {search_limit}"));
     assert!(
         place.results()["search"]["progress"]["passed"].as_u64() > Some(0),
         "{text}"
@@ -116,6 +119,7 @@ fn soak_nodes_with_a_start_order_hooks_files_and_companions_are_valid_either_way
     assert_valid_with_and_without_steps(
         &place,
         &format!("{test} --capture --concurrency 1 --read-share 0.9"),
+        UNTIL_VERDICT,
     );
 }
 
@@ -127,6 +131,7 @@ fn soak_nodes_without_disks_are_valid_either_way_if_only_another_node_is_killed(
     assert_valid_with_and_without_steps(
         &place,
         &format!("{test} --nemesis partition,kill:n1 --workload cas-register"),
+        UNTIL_VERDICT,
     );
     place.expect(
         2,
@@ -184,6 +189,7 @@ fn client_programs_with_sessions_are_valid_either_way() {
     assert_valid_with_and_without_steps(
         &place,
         &format!("{test} --workload register/sessions --nemesis partition --concurrency 3n"),
+        "--time-limit 5m --round-limit 4",
     );
 }
 
@@ -205,7 +211,7 @@ fn soak_an_own_model_sees_the_same_clients_in_steps_and_in_the_doctor() {
     ];
     let descriptor = changed(example("raft.toml"), &changes).replacen("{value}", "{client}", 1);
     let test = tutorial(&place, &fixed_program(), &descriptor) + " --workload owner";
-    assert_valid_with_and_without_steps(&place, &format!("{test} --nemesis partition"));
+    assert_valid_with_and_without_steps(&place, &format!("{test} --nemesis partition"), UNTIL_VERDICT);
     assert!(
         place
             .expect(0, &test.replacen("test", "doctor", 1))

@@ -138,7 +138,7 @@ fn nodes_that_keep_their_data_elsewhere_are_reported() {
     let fault = json!({"kind": "disk", "nodes": ["n1"], "effect": {"does": "full"}});
     let schedule = json!({"schema": "harness.schedule/v1", "faults": [{"end_ms": 500, "fault": fault}]});
     let options = format!(
-        "--schedule {} --time-limit 1",
+        "--schedule {} --op-limit 100",
         place.write("full.json", &schedule.to_string())
     );
     let summary = unknown_summary(
@@ -179,7 +179,7 @@ fn a_version_that_exits_after_opening_its_port_is_refused_and_did_not_crash() {
     let fault = json!({"kind": "upgrade", "nodes": ["n1"], "to": "old"});
     let schedule = json!({"schema": "harness.schedule/v1", "faults": [{"end_ms": 100, "fault": fault}]});
     let schedule = place.write("upgrade.json", &schedule.to_string());
-    let options = format!("--upgrade-to {program} --schedule {schedule} --time-limit 1");
+    let options = format!("--upgrade-to {program} --schedule {schedule} --op-limit 100");
     let summary = unknown_summary(&place, &descriptor, &options);
     let results = place.results();
     let sentence = results["reason"]["sentence"].as_str().unwrap();

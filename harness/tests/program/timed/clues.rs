@@ -83,7 +83,7 @@ fn data_files_are_listed_below_a_simulated_disk() {
     let fault = json!({"kind": "kill", "nodes": ["n1"], "power": true});
     let schedule = json!({"faults": [{"start_ms": 300, "end_ms": 500, "fault": fault}]});
     let schedule = place.write("faults.json", &schedule.to_string());
-    let options = "--node-count 3 --time-limit 1 --rate 100 --evidence off";
+    let options = "--node-count 3 --op-limit 100 --rate 100 --evidence off";
     place.expect(0, &format!("test --schedule {schedule} {options}"));
     let listings = place.read("data-files.jsonl");
     let mut listings = listings

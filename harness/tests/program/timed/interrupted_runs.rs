@@ -127,7 +127,7 @@ fn on_a_small_disk(place: &Place, size: &str, script: &str) -> Output {
 fn a_full_disk_ends_a_run_with_a_verdict_on_the_recorded_prefix() {
     require(&[NAMESPACES]);
     let place = Place::new();
-    let script = r#""$2" test -q --time-limit 20 --nemesis none --store "$1/store"; code=$?
+    let script = r#""$2" test -q --time-limit 3m --nemesis none --store "$1/store"; code=$?
         "$2" check latest --store "$1/store"; echo "checked $?"; exit $code"#;
     let output = on_a_small_disk(&place, "600k", script);
     let (text, errors) = (out(&output), err(&output));

@@ -46,13 +46,13 @@ for line in sys.stdin:
     path
 }
 
-/// Tests one such node for two seconds. Returns the exit code and the results.
-fn test(answers: &str, otherwise: &str) -> (Option<i32>, Value) {
+/// Tests one such node with `op_limit` operations. Returns the exit code and the results.
+fn test(answers: &str, otherwise: &str, op_limit: &str) -> (Option<i32>, Value) {
     let place = Place::new();
     let node = node(&place, answers, otherwise);
-    let options = "--node-count 1 --time-limit 2 --client-timeout 300ms --recovery-time 1s --key-count 10 \
+    let options = "--node-count 1 --seed 1 --client-timeout 300ms --recovery-time 1s --key-count 10 \
                    --ops-per-key 1000 --progress none";
-    let mut arguments = vec!["test", "-w", "lin-kv", "--bin", &node];
+    let mut arguments = vec!["test", "-w", "lin-kv", "--bin", &node, "--op-limit", op_limit];
     arguments.extend(options.split_whitespace());
     place.run_test(&arguments)
 }
@@ -61,7 +61,7 @@ fn test(answers: &str, otherwise: &str) -> (Option<i32>, Value) {
 #[ignore = "needs Python"]
 fn a_node_that_dies_halfway_is_not_valid() {
     require(&[PYTHON]);
-    let (code, results) = test("request < 60", IS_SILENT);
+    let (code, results) = test("request < 60", IS_SILENT, "70");
     assert_eq!(code, Some(2), "{results}");
     let sentence = results["reason"]["sentence"].as_str().unwrap();
     assert!(
@@ -76,7 +76,7 @@ fn a_node_that_dies_halfway_is_not_valid() {
 fn final_reads_without_a_response_are_retried() {
     require(&[PYTHON]);
     for otherwise in [IS_SILENT, REFUSES] {
-        let (_, results) = test("request % 7", otherwise);
+        let (_, results) = test("request % 7", otherwise, "90");
         let mut checks = results["checks"].as_array().unwrap().iter();
         let check = checks.find(|check| check["name"] == "run finished").unwrap();
         assert_eq!(check["verdict"], "valid", "{results}");

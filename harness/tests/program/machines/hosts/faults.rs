@@ -54,7 +54,7 @@ fn packets_arrive_late_in_both_directions_and_between_hosts() {
     let lab = Lab::new(3);
     let packets = |links: Value, effect: Value| {
         json!({
-            "end_ms": 5000, "fault": {"kind": "packet", "links": links, "effect": effect},
+            "end_ms": 60_000, "fault": {"kind": "packet", "links": links, "effect": effect},
         })
     };
     let delay = |ms: u64| json!({"does": "delay", "mean_ms": ms, "jitter_ms": 0, "distribution": "uniform"});
@@ -66,7 +66,7 @@ fn packets_arrive_late_in_both_directions_and_between_hosts() {
     ]);
     let results = run_test(
         &lab,
-        &format!("{} --time-limit 5 --rate 100", schedule(&lab, &faults)),
+        &format!("{} --op-limit 500 --rate 100", schedule(&lab, &faults)),
     );
     assert_valid_history(&results, &["propose", "read"]);
     for (id, node, delay_ms) in [(1, "n1", 120.0), (2, "n2", 150.0)] {
@@ -157,7 +157,7 @@ fn an_ordinary_user_changes_the_monotonic_clock_on_a_host() {
     let faults = json!([{"end_ms": 60_000, "monotonic": true, "fault": fault}]);
     let results = run_test(
         &lab,
-        &format!("{} --time-limit 2 --rate 50", schedule(&lab, &faults)),
+        &format!("{} --op-limit 100 --rate 50", schedule(&lab, &faults)),
     );
     assert!(evidence(&results, 1).contains("the monotonic clock has the same rate"));
     assert_eq!(lab.left(), Vec::<String>::new());
