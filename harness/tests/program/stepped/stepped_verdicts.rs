@@ -295,7 +295,8 @@ fn soak_a_follower_that_acknowledges_a_request_inside_its_snapshot_loses_a_write
         ),
     ];
     let search = " --steps only --round-limit 60 --time-limit 10m --jobs 1 --seed 2 --no-shrink";
-    place.expect(1, &(raft(&place, &changes) + search));
+    let text = place.expect(1, &(raft(&place, &changes) + search));
+    assert_eq!(place.results()["reason"]["code"], "register.lost-write", "{text}");
 }
 
 #[test]
