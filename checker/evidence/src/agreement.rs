@@ -33,7 +33,7 @@ pub(crate) fn lag_rule(lag: &Lag) -> Rule {
     let value = format!(
         "after the last fault, member {node} stayed at position {own}, although other members had reached {others}"
     );
-    Rule::new(table::CAUGHT_UP, false, value)
+    Rule::of_system(crate::Failure::Suspected, table::CAUGHT_UP, false, value)
 }
 
 /// The lines that were not compared, and the patterns that have checked nothing in the run or in one of its phases.
