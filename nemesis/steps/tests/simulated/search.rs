@@ -146,7 +146,14 @@ fn bugs_are_found_despite_the_habits_of_a_style() {
 #[test]
 fn a_late_vote_is_found_among_three_peers_on_tcp() {
     for name in ["peers-tcp", "greeted-3", "peers-latest", "peers-heartbeat"] {
-        assert!(find(style(name), Bug::StaleVotes, 1, 30).is_some(), "{name}");
+        // A short timeout passes while the nodes replace a connection.
+        for (timeout_ms, seed) in [(style(name).timeout_ms, 1), (100, 2), (100, 3), (100, 4)] {
+            let style = Style {
+                timeout_ms,
+                ..style(name)
+            };
+            assert!(find(style, Bug::StaleVotes, seed, 30).is_some(), "{name} {seed}");
+        }
     }
 }
 

@@ -369,12 +369,13 @@ fn late_votes(it: &Assignment<'_>) -> Moves {
     Moves {
         situation: vec![
             Suspend(a, it.left_quorum()),
-            // The other acceptors have to refuse the first value, and `b` must not offer a value itself.
+            // The other acceptors have to refuse the first value.
             Ask(b, PREPARE, it.right_quorum()),
+            Resume(a, it.left_quorum()),
+            Ask(a, ACCEPT, it.left.clone()),
+            // `b` must not offer a value itself. These moves take time, in which `a` could outbid `b`, so they come late.
             Forget(b),
             Crash(Vec::from_iter((a != b).then_some(b))),
-            Prepare(a, it.left_quorum()),
-            Ask(a, ACCEPT, it.left.clone()),
             Replace(a),
             Prepare(a, it.right_quorum()),
             Exchange(a, ACCEPT, it.pivot.clone()),
