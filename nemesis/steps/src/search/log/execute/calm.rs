@@ -16,35 +16,37 @@ const WATCH_MS: u64 = 8000;
 const OFFERS_MAX: usize = 12;
 
 impl Player<'_> {
-    /// Lets all nodes run until one of them has been in touch with all others, and completes a write. That node then leads.
-    pub(crate) fn form(&mut self, write: &Operation) -> Played {
-        let nodes = Vec::from_iter(0..self.began.len());
+    /// Lets some nodes run until one of them has been in touch with the others, and completes a write. That node then leads.
+    pub(crate) fn form(&mut self, nodes: &[usize], write: &Operation) -> Played<Option<usize>> {
         let end = self.now() + STEPS_PER_NODE * nodes.len();
         let mut since = self.now();
         let mut offers = 0;
         let mut limit_ms = FIRST_WAIT_MS;
         while self.now() < end && offers < OFFERS_MAX && limit_ms <= self.pace.timeout_limit_ms() {
-            let node = self.wait_together(&nodes, limit_ms)?;
+            let node = self.wait_together(nodes, limit_ms)?;
             let has_sent = self.has_output();
             if self.trace().sent_in(self.now() - 1).next().is_none() {
                 limit_ms *= 2;
             }
-            self.deliver_within(&nodes)?;
+            self.deliver_within(nodes)?;
             // One exchange may be only an election.
             let is_in_touch = |&peer: &usize| peer == node || self.arrivals(node, peer, since) >= 2 + offers;
             if has_sent && nodes.iter().all(is_in_touch) {
                 let mut servers = self.stepper().options().proposers.clone();
+                servers.retain(|server| nodes.contains(server));
                 servers.sort_by_key(|&server| server != node);
-                if let Some(leader) = self.find_server(&servers, &nodes, write)? {
-                    self.standings.fill(Standing::Following);
+                if let Some(leader) = self.find_server(&servers, nodes, write)? {
+                    for &member in nodes {
+                        self.standings[member] = Standing::Following;
+                    }
                     self.standings[leader] = Standing::Leading;
-                    break;
+                    return Ok(Some(leader));
                 }
                 since = self.now();
                 offers += 1;
             }
         }
-        Ok(())
+        Ok(None)
     }
 
     fn arrivals(&self, from: usize, to: usize, since: usize) -> usize {

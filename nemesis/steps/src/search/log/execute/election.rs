@@ -21,14 +21,16 @@ impl Player<'_> {
         let mut split_votes = 0;
         for (attempt, &method) in election.methods.iter().enumerate() {
             let start = self.now();
-            let mut won = if method == Method::Open {
-                self.run_freely(election)?
-            } else {
-                self.begin_attempt(&election.group, method)?;
-                self.collect_votes(election)?
+            let mut won = match method {
+                Method::Open => self.run_freely(election)?,
+                Method::Together => self.run_together(election)?,
+                _ => {
+                    self.begin_attempt(&election.group, method)?;
+                    self.collect_votes(election)?
+                }
             };
             while won.is_none()
-                && !matches!(method, Method::Open | Method::Held)
+                && !(method.is_open() || method == Method::Held)
                 && split_votes < SPLIT_VOTES_MAX
                 && self.uses("split-votes")
                 && self.has_won_only_pre_vote(election)
@@ -42,7 +44,7 @@ impl Player<'_> {
             }
             if let Some((leader, announced)) = won {
                 let is_late =
-                    announced == 0 && method != Method::Open && matches!(election.sign, Sign::Completes(_));
+                    announced == 0 && !method.is_open() && matches!(election.sign, Sign::Completes(_));
                 let broadcasts = if is_late {
                     self.broadcasts_before_call(leader)
                 } else {
@@ -51,7 +53,7 @@ impl Player<'_> {
                 for &voter in election
                     .group
                     .iter()
-                    .filter(|_| method != Method::Open && announced > 0)
+                    .filter(|_| !method.is_open() && announced > 0)
                 {
                     self.standings[voter] = Standing::WithoutLeader;
                 }
@@ -201,7 +203,10 @@ impl Player<'_> {
                 self.broadcasts(candidate),
                 self.next_fresh(candidate, voters, false),
             );
-            if let Some(leader) = self.claimant(election, start) {
+            // An election that has to end with a write ignores claims.
+            if !matches!(election.sign, Sign::Completes(_))
+                && let Some(leader) = self.claimant(&election.group, start)
+            {
                 self.began[leader] = self.began[leader].max(self.began[candidate]);
                 return Ok(Some((leader, self.broadcasts(leader).max(1))));
             }
@@ -253,11 +258,14 @@ impl Player<'_> {
         Ok((may_lead && self.has_pulse(candidate, 0)?).then_some((candidate, broadcasts)))
     }
 
-    /// The member that has printed that it leads, from a step on. An election that has to end with a write ignores that.
-    fn claimant(&self, election: &Election, start: usize) -> Option<usize> {
+    /// The first member that has printed that it leads, from a step on.
+    fn claimant(&self, group: &[usize], start: usize) -> Option<usize> {
         let mut lines = self.trace().steps[start..].iter().flat_map(|step| &step.log);
-        let claim = lines.find(|line| line.claims_lead && election.group.contains(&line.node))?;
-        (!matches!(election.sign, Sign::Completes(_))).then_some(claim.node)
+        Some(
+            lines
+                .find(|line| line.claims_lead && group.contains(&line.node))?
+                .node,
+        )
     }
 
     /// Tells without a write that a candidate has lost. The write might wait for a leader, while probes wake the voters
@@ -360,6 +368,18 @@ impl Player<'_> {
             }
         }
         Ok(None)
+    }
+
+    fn run_together(&mut self, election: &Election) -> Played<Option<(usize, usize)>> {
+        let (start, Sign::Completes(write)) = (self.now(), &election.sign) else {
+            return Ok(None);
+        };
+        let Some(server) = self.form(&election.group, write)? else {
+            return Ok(None);
+        };
+        // A follower may have forwarded the write.
+        self.standings[server] = Standing::Following;
+        Ok(Some((self.claimant(&election.group, start).unwrap_or(server), 0)))
     }
 
     /// The first server that does not refuse the write, if it completes the write.

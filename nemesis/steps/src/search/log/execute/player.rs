@@ -98,7 +98,7 @@ impl<'a> Player<'a> {
                 }
                 return Ok(victory);
             }
-            Move::Form(write) => self.form(&write)?,
+            Move::Form(write) => drop(self.form(&Vec::from_iter(0..self.began.len()), &write)?),
             Move::Watch(group) => self.watch(&group)?,
             Move::Isolate(leader) => self.isolate(leader)?,
             Move::Campaign(node) => self.time_out(node)?,

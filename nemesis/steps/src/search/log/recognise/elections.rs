@@ -17,6 +17,15 @@ pub(crate) enum Method {
     VotersFirst(Option<u64>),
     /// All members time out in turn, and all their messages arrive. Any member may win.
     Open,
+    /// The same, but the timers of all members run together. Some elections end only after a time without other votes.
+    Together,
+}
+
+impl Method {
+    /// Whether the search cannot choose the winner.
+    pub(crate) fn is_open(self) -> bool {
+        matches!(self, Method::Open | Method::Together)
+    }
 }
 
 /// How the search can tell that a candidate has won.

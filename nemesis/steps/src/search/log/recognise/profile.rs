@@ -93,6 +93,7 @@ impl Profile {
             &loyal,
             &[Method::VotersFirst(None); 2],
             &[Method::Open; 6],
+            &[Method::Together],
         ]
         .concat()
     }
@@ -223,14 +224,14 @@ impl Profile {
 
     /// Whether an election needs the timers and messages of all members.
     pub(crate) fn is_open(&self) -> bool {
-        matches!(self.usual_method(), Some((Method::Open, _)))
+        self.usual_method().is_some_and(|(method, _)| method.is_open())
     }
 
     /// Whether a voter refuses to vote until its own timers have told it that its leader is gone.
     pub(crate) fn has_loyal_voters(&self) -> bool {
         matches!(
             self.usual_method(),
-            Some((Method::VotersFirst(_) | Method::Open, _))
+            Some((Method::VotersFirst(_) | Method::Open | Method::Together, _))
         )
     }
 
@@ -247,6 +248,7 @@ impl Profile {
     /// The methods of the attempts of an election. A candidate with an old term needs one attempt to learn that.
     pub(crate) fn methods(&self, pace: &Pace, rng: &mut ChaCha8Rng) -> Vec<Method> {
         let mut methods = match self.usual_method().unwrap_or((Method::Timeout, 1)) {
+            (Method::Together, _) => return vec![Method::Together],
             (Method::Open, attempts) => vec![Method::Open; attempts + 2],
             (Method::VotersFirst(_), attempts) if attempts > 1 || !pace.background.is_empty() => {
                 vec![Method::VotersFirst(Some(pace.loyalty_ms())); 3]
