@@ -69,7 +69,7 @@ pub use node::http_probe::HttpCondition;
 pub use node::image::{HealthCheck, Image, ImageUser, check_directory, check_host_name, check_not_reserved};
 pub use node::image::{SharedDirectory, host_files};
 pub use node::login::LoginRecipe;
-pub use node::member::{MemberChange, MemberRecipe, NodeIdentity};
+pub use node::member::{ExpectedStatus, MemberChange, MemberRecipe, MemberRequest, NodeIdentity};
 pub use node::primary::{PrimaryProbe, PrimaryRecipe, RespCondition};
 pub use node::readiness::{Readiness, ReadyProbe};
 pub use node::start::{FirstNode, OtherNodes, StopSignal};

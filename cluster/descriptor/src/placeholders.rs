@@ -64,7 +64,7 @@ places! {
     }
     /// The requests of `[node.member]`.
     ChangeVariable {
-        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port",
+        Node = "node", Index = "index", Index0 = "index0", Ip = "ip", Port = "port", Dir = "dir",
         Member = "member", MemberIndex = "member_index", MemberIp = "member_ip", MemberJoins = "member_joins",
         Id = "id",
     }

@@ -6,10 +6,12 @@
 use super::node::{Membership, Node};
 use super::{Cluster, NodeState, Shared};
 use crate::error::{Context, Error, failure};
+use crate::process::{ClientCall, ProgramSpec, describe_status};
 use crate::threads::run_blocking;
-use descriptor::{HttpRequest, MemberChange, MemberRecipe, NodeIdentity};
+use descriptor::{MemberChange, MemberRecipe, MemberRequest, NodeIdentity};
 use history::text::visible;
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -113,8 +115,8 @@ impl Shared {
         let recipe = self.member_recipe()?;
         let nodes: Vec<NodeIdentity<'_>> = (0..self.nodes.len()).map(|index| self.identity(index)).collect();
         let request = recipe.list(self.identity(asked));
-        let (status, body) = self.send_member_request(asked, &request, recipe.timeout).await?;
-        let members = recipe.members(status, &body, &nodes);
+        let body = self.send_member_request(asked, request, recipe.timeout).await?;
+        let members = recipe.members(&body, &nodes);
         members.map_err(|reason| self.member_error(asked, &reason))
     }
 
@@ -129,13 +131,8 @@ impl Shared {
     ) -> Result<(), Error> {
         let recipe = self.member_recipe()?;
         let request = recipe.change(self.identity(asked), self.identity(member), change);
-        let (status, body) = self
-            .send_member_request(asked, &request, timeout.unwrap_or(recipe.timeout))
-            .await?;
-        recipe.check_status(change, status).map_err(|reason| {
-            let excerpt = String::from_utf8_lossy(&body[..body.len().min(REASON_CHARS_MAX)]).into_owned();
-            self.member_error(asked, &format!("{reason}: {excerpt}"))
-        })
+        let timeout = timeout.unwrap_or(recipe.timeout);
+        self.send_member_request(asked, request, timeout).await.map(drop)
     }
 
     /// Deletes the data of a node that is down. At its next start, the node joins `members`.
@@ -163,20 +160,55 @@ impl Shared {
         ))
     }
 
+    /// Returns the response, if it means success.
     async fn send_member_request(
         &self,
         index: usize,
-        request: &HttpRequest,
+        request: MemberRequest,
         timeout: Duration,
-    ) -> Result<(u16, Vec<u8>), Error> {
+    ) -> Result<Vec<u8>, Error> {
         let node = &self.nodes[index];
         let state = node.state();
         if state != NodeState::Up {
             return Err(failure!("{} is {state}", node.name));
         }
-        let exchange = tokio::time::timeout(timeout, node.access.connector.exchange(request)).await;
+        let exchange = tokio::time::timeout(timeout, self.exchange(node, request)).await;
         let exchange = exchange.map_err(|_| self.member_error(index, &"operation timed out"))?;
         exchange.map_err(|reason| self.member_error(index, &reason))
+    }
+
+    async fn exchange(&self, node: &Node, request: MemberRequest) -> Result<Vec<u8>, Error> {
+        match request {
+            MemberRequest::Http(request, expected) => {
+                let response = node.access.connector.exchange(&request).await;
+                let (status, body) = response.map_err(|error| failure!("{error}"))?;
+                let excerpt = String::from_utf8_lossy(&body[..body.len().min(REASON_CHARS_MAX)]);
+                expected
+                    .check(status)
+                    .map_err(|reason| failure!("{reason}: {excerpt}"))?;
+                Ok(body)
+            }
+            MemberRequest::Program(argv) => {
+                let spec = ProgramSpec {
+                    argv,
+                    dir: Path::new(&self.spec.system.dir),
+                    log: &node.dir.join("member.log"),
+                    epoch: self.spec.epoch,
+                    name: &format!("{} member", node.name),
+                    tracing: node.access.tracing(),
+                };
+                let cannot_run = |error: &dyn std::fmt::Display| failure!("{}: {error}", spec.argv[0]);
+                let call =
+                    ClientCall::start(&node.access.environment(), &spec).map_err(|it| cannot_run(&it))?;
+                let output = call.communicate("").await.map_err(|it| cannot_run(&it))?;
+                if !output.status.success() {
+                    let stderr = String::from_utf8_lossy(&output.stderr);
+                    let reason = stderr.lines().next_back().unwrap_or_default();
+                    return Err(failure!("{}: {reason}", describe_status(output.status)));
+                }
+                Ok(output.stdout)
+            }
+        }
     }
 
     fn member_error(&self, index: usize, reason: &dyn std::fmt::Display) -> Error {

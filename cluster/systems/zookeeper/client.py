@@ -264,12 +264,17 @@ def write_line(**fields: Any) -> None:
     print(json.dumps(fields), flush=True)
 
 
-start = json.loads(sys.stdin.readline())
-znodes = Znodes(start["ip"], not start["workload"].endswith("/local"))
-write_line(ready=True)
-for line in sys.stdin:
-    operation, seconds = json.loads(line), start["deadline_ms"] / 1000
-    if operation["f"] == "watch":
-        znodes.subscribe(operation["id"], b"/%d" % operation["key"], operation["value"]["from"], seconds)
-    else:
-        write_line(id=operation["id"], **znodes.outcome(operation, time.monotonic() + seconds))
+def main() -> None:
+    start = json.loads(sys.stdin.readline())
+    znodes = Znodes(start["ip"], not start["workload"].endswith("/local"))
+    write_line(ready=True)
+    for line in sys.stdin:
+        operation, seconds = json.loads(line), start["deadline_ms"] / 1000
+        if operation["f"] == "watch":
+            znodes.subscribe(operation["id"], b"/%d" % operation["key"], operation["value"]["from"], seconds)
+        else:
+            write_line(id=operation["id"], **znodes.outcome(operation, time.monotonic() + seconds))
+
+
+if __name__ == "__main__":
+    main()

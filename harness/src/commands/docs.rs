@@ -37,9 +37,10 @@ pages! {
 }
 
 /// The systems that share a page, each with that page.
-const ALIASES: [(&str, &str); 10] = [
+const ALIASES: [(&str, &str); 11] = [
     ("minidb", "isolation"),
     ("nats-synced", "nats"),
+    ("zookeeper-reconfig", "zookeeper"),
     ("valkey-cluster", "redis"),
     ("valkey", "redis"),
     ("patroni", "postgres"),

@@ -5,8 +5,7 @@
 
 use crate::error::invalid;
 use crate::node::CommandTemplate;
-use crate::node::readiness::milliseconds;
-use crate::node_info::{AddressTemplate, fill_address};
+use crate::node::readiness::{check_not_empty, milliseconds};
 use crate::placeholders::{ChangeVariable, ElementVariable};
 use crate::template::{Template, Variable};
 use crate::validated::validated;
@@ -25,9 +24,12 @@ use std::time::Duration;
 /// How to query and change the membership.
 #[derive(Debug, Clone)]
 pub struct MemberRecipe {
-    list: ListRequest,
-    remove: ChangeRequest,
-    add: ChangeRequest,
+    list: RequestTemplate,
+    remove: RequestTemplate,
+    add: RequestTemplate,
+    members: Pointer,
+    identity: BTreeMap<Pointer, ElementTemplate>,
+    id: Pointer,
     joins_with: Vec<CommandTemplate>,
     /// Response timeout. Default: 5 s.
     pub timeout: Duration,
@@ -53,6 +55,27 @@ pub enum MemberChange<'a> {
     Add,
 }
 
+/// A request to one node.
+#[derive(Debug, Clone)]
+pub enum MemberRequest {
+    /// An HTTP or gRPC request.
+    Http(HttpRequest, ExpectedStatus),
+    /// A program and its arguments, to be run in the descriptor's directory. Exit status 0 means success.
+    Program(Vec<String>),
+}
+
+/// The statuses that mean success.
+#[derive(Debug, Clone)]
+pub struct ExpectedStatus(StatusSet);
+
+impl ExpectedStatus {
+    /// # Errors
+    /// If the status means no success. The error lists the expected statuses.
+    pub fn check(&self, status: u16) -> Result<(), Invalid> {
+        self.0.check(status)
+    }
+}
+
 /// Length limit of a member ID. IDs come from the system and are inserted into requests, so they
 /// may contain only letters, digits and [`ID_PUNCTUATION`].
 const ID_BYTES_MAX: usize = 100;
@@ -69,9 +92,9 @@ struct RawMember {
     /// The request to remove a node. Variables: {node} {index} {ip} of the node that gets the
     /// request; {member} {member_index} {member_ip} {member_joins} of the node to remove, and its
     /// member {id}.
-    remove: ChangeRequest,
+    remove: RequestTemplate,
     /// The request to add a node. Variables: as in `remove`, without {id}.
-    add: ChangeRequest,
+    add: RequestTemplate,
     /// Additional arguments for a node that starts as a new member. Its data directory is then
     /// empty, and {peers} lists only the current members.
     #[serde(default)]
@@ -85,14 +108,16 @@ fn timeout_ms() -> u64 {
     5_000
 }
 
-/// An HTTP request that changes the membership.
+/// An HTTP request or a program that changes the membership.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "MemberRequest")]
 #[schemars(transform = crate::grpc::add_keys)]
-struct ChangeRequest {
+struct RequestTemplate {
     /// The URL.
-    url: ChangeTemplate,
+    url: Option<ChangeTemplate>,
+    /// In place of `url`: a program, then its arguments. Exit status 0 means success.
+    command: Option<Vec<ChangeTemplate>>,
     /// The method. Default: GET.
     #[serde(default = "Method::get")]
     method: Method,
@@ -106,22 +131,24 @@ struct ChangeRequest {
     status: StatusSet,
 }
 
-/// An HTTP request for the member list.
+/// An HTTP request or a program that returns the member list.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "MemberList")]
 #[schemars(transform = crate::grpc::add_keys)]
 struct ListRequest {
     /// The URL. Variables: {node} {index} {ip}.
-    url: AddressTemplate,
+    url: Option<ChangeTemplate>,
+    /// In place of `url`: a program that prints the response, then its arguments.
+    command: Option<Vec<ChangeTemplate>>,
     /// The method. Default: GET.
     #[serde(default = "Method::get")]
     method: Method,
     /// Names and values of headers.
     #[serde(default)]
-    headers: BTreeMap<HeaderName, AddressTemplate>,
+    headers: BTreeMap<HeaderName, ChangeTemplate>,
     /// The body of the request.
-    body: Option<AddressTemplate>,
+    body: Option<ChangeTemplate>,
     /// The statuses that mean success. Default: 2xx.
     #[serde(default = "StatusSet::success")]
     status: StatusSet,
@@ -141,51 +168,100 @@ impl TryFrom<RawMember> for MemberRecipe {
     type Error = Invalid;
 
     fn try_from(raw: RawMember) -> Result<Self, Invalid> {
+        use ChangeVariable::{Id, Member, MemberIndex, MemberIp, MemberJoins};
         let (list, remove, add) = (raw.list, raw.remove, raw.add);
         if list.identity.values().all(|text| text.variables().is_empty()) {
             return Err(invalid!(
                 "list: `where` must tell nodes apart, as in {{ \"/name\" = \"{{member}}\" }}"
             ));
         }
-        check_request("list", &list.url, &list.headers)?;
-        check_request("remove", &remove.url, &remove.headers)?;
-        check_request("add", &add.url, &add.headers)?;
-        let templates = add.headers.values().chain([&add.url]).chain(&add.body);
-        let variables: Vec<_> = templates.flat_map(Template::variables).collect();
-        if variables.contains(&ChangeVariable::Id) {
-            return Err(invalid!(
-                "add: {{id}} is unknown until the node is a member; use {{member}}"
-            ));
-        }
+        let request = RequestTemplate {
+            url: list.url,
+            command: list.command,
+            method: list.method,
+            headers: list.headers,
+            body: list.body,
+            status: list.status,
+        };
+        request.check("list", &[Member, MemberIndex, MemberIp, MemberJoins, Id])?;
+        remove.check("remove", &[])?;
+        add.check("add", &[Id])?;
         Ok(MemberRecipe {
-            list,
+            list: request,
             remove,
             add,
+            members: list.members,
+            identity: list.identity,
+            id: list.id,
             joins_with: raw.joins_with,
             timeout: milliseconds("timeout_ms", raw.timeout_ms, 60_000)?,
         })
     }
 }
 
-/// Checks the request in the field `name`.
-fn check_request<V: Variable>(
-    name: &str,
-    url: &Template<V>,
-    headers: &BTreeMap<HeaderName, Template<V>>,
-) -> Result<(), Invalid> {
-    check_url(url).map_err(|reason| invalid!("{name}: url: {reason}"))?;
-    for value in headers.values() {
-        check_header(&value.to_string()).map_err(|reason| invalid!("{name}: headers: {reason}"))?;
+impl RequestTemplate {
+    /// Checks the request in the field `name`, for which some variables have no value.
+    fn check(&self, name: &str, unknown: &[ChangeVariable]) -> Result<(), Invalid> {
+        let checked = match (&self.url, &self.command) {
+            (Some(url), None) => check_url(url).map_err(|reason| invalid!("url: {reason}")),
+            (None, Some(words)) if self.headers.is_empty() && self.body.is_none() => {
+                check_not_empty(words, "the program, then its arguments")
+            }
+            _ => Err(invalid!("expected `url` or `grpc`, or else only `command`")),
+        };
+        checked.map_err(|reason| invalid!("{name}: {reason}"))?;
+        for value in self.headers.values() {
+            check_header(&value.to_string()).map_err(|reason| invalid!("{name}: headers: {reason}"))?;
+        }
+        let words = self.command.iter().flatten();
+        let templates = self
+            .headers
+            .values()
+            .chain(&self.url)
+            .chain(&self.body)
+            .chain(words);
+        match templates
+            .flat_map(Template::variables)
+            .find(|it| unknown.contains(it))
+        {
+            Some(variable) => Err(invalid!(
+                "{name}: {{{}}} is unknown in this request; `add` can use {{member}}, and `list` {{node}}",
+                variable.name()
+            )),
+            None => Ok(()),
+        }
     }
-    Ok(())
+
+    fn fill(&self, asked: NodeIdentity<'_>, member: NodeIdentity<'_>, id: &str) -> MemberRequest {
+        let fill = |template: &ChangeTemplate| {
+            template.fill(|variable| match variable {
+                ChangeVariable::Node => asked.info.name.to_owned(),
+                ChangeVariable::Index => asked.info.index.to_string(),
+                ChangeVariable::Index0 => (asked.info.index - 1).to_string(),
+                ChangeVariable::Port => asked.info.port().to_string(),
+                ChangeVariable::Ip => asked.ip.to_string(),
+                ChangeVariable::Dir => ".".to_owned(),
+                ChangeVariable::Member => member.info.name.to_owned(),
+                ChangeVariable::MemberIndex => member.info.index.to_string(),
+                ChangeVariable::MemberIp => member.ip.to_string(),
+                ChangeVariable::MemberJoins => member.joins.to_string(),
+                ChangeVariable::Id => id.to_owned(),
+            })
+        };
+        match &self.url {
+            Some(url) => MemberRequest::Http(
+                filled_request(&self.method, url, &self.headers, self.body.as_ref(), fill),
+                ExpectedStatus(self.status.clone()),
+            ),
+            None => MemberRequest::Program(self.command.iter().flatten().map(fill).collect()),
+        }
+    }
 }
 
 impl MemberRecipe {
     /// The request for the member list. `asked` is the node that gets the request.
-    pub fn list(&self, asked: NodeIdentity<'_>) -> HttpRequest {
-        let fill = |template: &AddressTemplate| fill_address(template, asked.info, &asked.ip.to_string());
-        let list = &self.list;
-        filled_request(&list.method, &list.url, &list.headers, list.body.as_ref(), fill)
+    pub fn list(&self, asked: NodeIdentity<'_>) -> MemberRequest {
+        self.list.fill(asked, asked, "")
     }
 
     /// Parses the member list from a response. Returns the member ID of each node in `nodes` that is a
@@ -195,17 +271,15 @@ impl MemberRecipe {
     /// If the response is not a member list. The message may contain control characters.
     pub fn members(
         &self,
-        status: u16,
         body: &[u8],
         nodes: &[NodeIdentity<'_>],
     ) -> Result<BTreeMap<String, String>, Invalid> {
-        self.list.status.check(status)?;
         let document: Value =
             serde_json::from_slice(body).map_err(|error| invalid!("the response is not JSON: {error}"))?;
         let list = document
-            .pointer(&self.list.members.0)
+            .pointer(&self.members.0)
             .and_then(Value::as_array)
-            .ok_or_else(|| invalid!("the response has no list at {:?}", self.list.members.0))?;
+            .ok_or_else(|| invalid!("the response has no list at {:?}", self.members.0))?;
         let mut members = BTreeMap::new();
         for element in list {
             if let Some(node) = nodes.iter().find(|node| self.identifies(element, node)) {
@@ -217,7 +291,7 @@ impl MemberRecipe {
 
     /// Whether a list element describes this node.
     fn identifies(&self, element: &Value, node: &NodeIdentity<'_>) -> bool {
-        self.list.identity.iter().all(|(pointer, template)| {
+        self.identity.iter().all(|(pointer, template)| {
             let text = template.fill(|variable| match variable {
                 ElementVariable::Member => node.info.name.to_owned(),
                 ElementVariable::MemberIndex => node.info.index.to_string(),
@@ -233,14 +307,11 @@ impl MemberRecipe {
     }
 
     fn id(&self, element: &Value) -> Result<String, Invalid> {
-        let id = match element.pointer(&self.list.id.0) {
+        let id = match element.pointer(&self.id.0) {
             Some(Value::String(text)) => text.clone(),
             Some(Value::Number(number)) => number.to_string(),
             _ => {
-                return Err(invalid!(
-                    "a member has no string or number at {:?}",
-                    self.list.id.0
-                ));
+                return Err(invalid!("a member has no string or number at {:?}", self.id.0));
             }
         };
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || ID_PUNCTUATION.contains(&byte);
@@ -260,37 +331,10 @@ impl MemberRecipe {
         asked: NodeIdentity<'_>,
         member: NodeIdentity<'_>,
         change: MemberChange<'_>,
-    ) -> HttpRequest {
-        let (request, id) = match change {
-            MemberChange::Remove(id) => (&self.remove, id),
-            MemberChange::Add => (&self.add, ""),
-        };
-        let fill = |template: &ChangeTemplate| {
-            template.fill(|variable| match variable {
-                ChangeVariable::Node => asked.info.name.to_owned(),
-                ChangeVariable::Index => asked.info.index.to_string(),
-                ChangeVariable::Index0 => (asked.info.index - 1).to_string(),
-                ChangeVariable::Port => asked.info.port().to_string(),
-                ChangeVariable::Ip => asked.ip.to_string(),
-                ChangeVariable::Member => member.info.name.to_owned(),
-                ChangeVariable::MemberIndex => member.info.index.to_string(),
-                ChangeVariable::MemberIp => member.ip.to_string(),
-                ChangeVariable::MemberJoins => member.joins.to_string(),
-                ChangeVariable::Id => id.to_owned(),
-            })
-        };
-        let body = request.body.as_ref();
-        filled_request(&request.method, &request.url, &request.headers, body, fill)
-    }
-
-    /// Checks that an HTTP status means that the change was accepted.
-    ///
-    /// # Errors
-    /// If the change was not accepted. The error lists the expected statuses.
-    pub fn check_status(&self, change: MemberChange<'_>, status: u16) -> Result<(), Invalid> {
+    ) -> MemberRequest {
         match change {
-            MemberChange::Remove(_) => self.remove.status.check(status),
-            MemberChange::Add => self.add.status.check(status),
+            MemberChange::Remove(id) => self.remove.fill(asked, member, id),
+            MemberChange::Add => self.add.fill(asked, member, ""),
         }
     }
 
@@ -326,7 +370,7 @@ mod tests {
     #[test]
     fn a_member_list_yields_names_and_ids() {
         let nodes = [node(1), node(2), node(3)];
-        let parse = |body: &str| recipe().members(200, body.as_bytes(), &nodes);
+        let parse = |body: &str| recipe().members(body.as_bytes(), &nodes);
         let answer = r#"{"members": [
             {"ID": "10.0.0.1:2380", "name": "n1", "peerURLs": ["http://10.0.0.1:2380"]},
             {"ID": 7, "peerURLs": ["http://10.0.0.3:2381"]},
@@ -345,22 +389,25 @@ mod tests {
         ] {
             assert!(parse(wrong).is_err(), "{wrong}");
         }
-        assert!(recipe().members(503, answer.as_bytes(), &nodes).is_err());
     }
 
     #[test]
     fn change_request_goes_to_one_node_and_names_another() {
-        let removal = recipe().change(node(1), node(3), MemberChange::Remove("81"));
+        let http = |request| match request {
+            MemberRequest::Http(request, status) => (request, status),
+            MemberRequest::Program(argv) => panic!("{argv:?}"),
+        };
+        let (removal, _) = http(recipe().change(node(1), node(3), MemberChange::Remove("81")));
         assert_eq!(removal.url, "http://10.0.0.1:2379/v3/cluster/member/remove");
         assert_eq!(removal.body.as_deref(), Some(r#"{"ID": "81"}"#));
-        let addition = recipe().change(node(2), node(3), MemberChange::Add);
+        let (addition, status) = http(recipe().change(node(2), node(3), MemberChange::Add));
         assert_eq!(addition.url, "http://10.0.0.2:2379/v3/cluster/member/add");
         assert_eq!(
             addition.body.as_deref(),
             Some(r#"{"peerURLs": ["http://10.0.0.3:2381"]}"#)
         );
-        assert!(recipe().check_status(MemberChange::Add, 200).is_ok());
-        assert!(recipe().check_status(MemberChange::Add, 500).is_err());
+        assert!(status.check(200).is_ok());
+        assert!(status.check(500).is_err());
     }
 
     #[test]
@@ -382,6 +429,21 @@ mod tests {
                 "{id} is unknown",
             ),
             ("http://{ip}:2379/v3/cluster/member/add", "{ip}/add", "add: url"),
+            (
+                "/member/list",
+                "/member/list/{member}",
+                "list: {member} is unknown",
+            ),
+            (
+                r#"url = "http://{ip}:2379/v3/cluster/member/add""#,
+                "",
+                "add: expected `url`",
+            ),
+            (
+                r#"url = "http://{ip}:2379/v3/cluster/member/add""#,
+                r#"command = ["add"]"#,
+                "add: expected `url`",
+            ),
             (
                 r#"members = "/members""#,
                 r#"members = "members""#,

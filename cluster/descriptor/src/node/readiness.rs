@@ -342,7 +342,7 @@ pub(crate) fn milliseconds(name: &str, value: u64, max: u64) -> Result<Duration,
 }
 
 /// Rejects an empty probe `command`. `expected` describes the required contents in the error.
-pub(crate) fn check_not_empty(command: &[CommandTemplate], expected: &str) -> Result<(), Invalid> {
+pub(crate) fn check_not_empty<T>(command: &[T], expected: &str) -> Result<(), Invalid> {
     if command.is_empty() {
         Err(invalid!("command is empty; list {expected}"))
     } else {

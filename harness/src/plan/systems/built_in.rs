@@ -31,6 +31,7 @@ pub const BUILT_IN: &[BuiltIn] = systems! {
     "nats": ["nats/client.py", "nats/decode.py", "nats/is_primary.py"],
     "nats-synced": ["nats/client.py", "nats/decode.py", "nats/is_primary.py"],
     "zookeeper": ["locks/client.py", "zookeeper/client.py", "zookeeper/decode.py", "zookeeper/state.py"],
+    "zookeeper-reconfig": ["zookeeper/client.py", "zookeeper/decode.py", "zookeeper/members.py", "zookeeper/state.py"],
     "minidb": ["minidb/server.py"],
     "rabbitmq": ["rabbitmq/client.py", "rabbitmq/start.sh"],
     "valkey": ["redis/discover.sh", "valkey/switchover.sh"],

@@ -4,7 +4,7 @@ use crate::place::{Place, ROOT, out};
 use crate::stepped::logs::{changed, example, fixed_program, saved_steps, subject, tutorial};
 use serde_json::{Value, json};
 use std::collections::HashSet;
-use test_support::{GO, NAMESPACES, PYTHON, require};
+use test_support::{CURL, GO, NAMESPACES, PYTHON, require};
 
 /// Asserts the rate at which the search finds a violation, and returns the output of the last find.
 fn hunt(place: &Place, test: &str) -> String {
@@ -258,8 +258,9 @@ fn a_step_file_cannot_wipe_a_member_or_demand_progress_of_a_removed_node() {
 }
 
 #[test]
-#[ignore = "needs namespaces, Go"]
+#[ignore = "needs namespaces, Go, curl"]
 fn a_new_member_starts_without_being_listed_and_counts_once_it_lists_itself() {
+    require(&[CURL]);
     let place = Place::new();
     let test = operated(&place);
     let change = |request| json!({"do": "operate", "node": "n1", "request": request, "member": "n3"});
@@ -281,13 +282,45 @@ fn a_new_member_starts_without_being_listed_and_counts_once_it_lists_itself() {
         json!({"do": "drop", "from": "n1", "to": "n2"}),
         json!({"do": "serve", "nodes": ["n2", "n3"]}),
     ];
-    place.expect(0, &format!("{test} {}", step_file(&place, &steps)));
-    let results = place.results();
-    let calls = results["steps"]["operator_calls"].as_array().unwrap();
-    assert_eq!(
-        Vec::from_iter(calls.iter().map(|call| call["outcome"] != "fail")),
-        [true, true, true, false, true]
-    );
+    let outcomes = |test: &str, code| {
+        place.expect(code, &format!("{test} {}", step_file(&place, &steps)));
+        let results = place.results();
+        let calls = results["steps"]["operator_calls"].as_array().unwrap();
+        Vec::from_iter(calls.iter().map(|call| call["outcome"] != "fail"))
+    };
+    assert_eq!(outcomes(&test, 0), [true, true, true, false, true]);
+
+    // A command-line client can send the same requests. Its output counts only if it succeeds.
+    let path = test.split(' ').nth(1).unwrap();
+    let with_client = |script: &str| {
+        let curl = |method, url| {
+            let request = format!("\"http://{{ip}}:8080/{url}\"");
+            let post = if method == "POST" {
+                "method = \"POST\"\n"
+            } else {
+                ""
+            };
+            (
+                format!("{post}url = {request}"),
+                format!("command = [\"sh\", \"{{dir}}/client.sh\", \"{method}\", {request}]"),
+            )
+        };
+        let changes = [
+            curl("GET", "members"),
+            curl("POST", "remove?id={id}"),
+            curl(
+                "POST",
+                "add?id={member_joins}0{member_index}&address={member_ip}:7000",
+            ),
+        ];
+        let changes = changes.each_ref().map(|(from, to)| (from.as_str(), to.as_str()));
+        let descriptor = changed(std::fs::read_to_string(path).unwrap(), &changes);
+        place.write("client.sh", script);
+        test.replace(path, &place.write("commands.toml", &descriptor))
+    };
+    let curl = r#"curl --silent --fail --noproxy '*' --request "$1" "$2""#;
+    assert_eq!(outcomes(&with_client(curl), 0), [true, true, true, false, true]);
+    assert_eq!(outcomes(&with_client(&format!("{curl}; exit 1")), 0), [false; 5]);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 pub const MARK: &str = "INSTALL THE SYSTEM HERE";
 
 /// The packages of Debian and Ubuntu with which all workloads of a built-in system run.
-const PACKAGES: [(&str, &str); 13] = [
+const PACKAGES: [(&str, &str); 14] = [
     ("paxos", ""),
     ("etcd", "etcd-server python3"),
     ("postgres", "postgresql"),
@@ -21,6 +21,7 @@ const PACKAGES: [(&str, &str); 13] = [
     ("nats", "nats-server python3"),
     ("nats-synced", "nats-server python3"),
     ("zookeeper", "zookeeper python3-kazoo"),
+    ("zookeeper-reconfig", "zookeeper python3"),
     ("minidb", "python3"),
     ("rabbitmq", "rabbitmq-server python3-pika"),
     ("tarantool", "tarantool"),
