@@ -98,18 +98,9 @@ fn json(document: &impl serde::Serialize) -> String {
     serde_json::to_string_pretty(document).expect("documents are plain JSON") + "\n"
 }
 
-/// Prints the results in the selected format and returns their exit code.
-fn print_results(results: &Results, directory: Option<&str>, format: Format) -> u8 {
-    print_results_of_command(results, directory, format, None)
-}
-
-/// Like [`print_results`], with the user's arguments in place of the stored arguments of the run.
-fn print_results_of_command(
-    results: &Results,
-    directory: Option<&str>,
-    format: Format,
-    typed: Option<&[String]>,
-) -> u8 {
+/// Prints the results in the selected format and returns their exit code. `typed` has the user's arguments, which
+/// replace the stored arguments of the run.
+fn print_results(results: &Results, directory: Option<&str>, format: Format, typed: Option<&[String]>) -> u8 {
     match format {
         Format::Json => print(&json(results)),
         Format::Human => {

@@ -119,12 +119,6 @@ impl Budget {
         }
     }
 
-    /// The same limits, but with at most `time` left. The result of a search then depends on the load of the
-    /// machine; [`Budget::at_most_steps`] avoids that.
-    pub fn at_most(&self, time: Duration) -> Budget {
-        self.with_deadline(Instant::now().checked_add(time))
-    }
-
     /// The same limits, but with at most `steps` left. A search that exceeds them ends with [`Limit::Time`].
     pub fn at_most_steps(&self, steps: u64) -> Budget {
         self.with_deadline(None).with_step_limit(steps)
@@ -392,15 +386,18 @@ mod tests {
     }
 
     #[test]
-    fn at_most_never_extends_a_budget() {
-        let hour = Duration::from_secs(3600);
+    fn a_deadline_never_extends_a_budget() {
+        let now = Instant::now();
+        let in_an_hour = Some(now + Duration::from_secs(3600));
         let unlimited = Budget::new(&Limits::default());
-        assert!(unlimited.at_most(Duration::ZERO).is_late() && !unlimited.at_most(hour).is_late());
+        assert!(
+            unlimited.with_deadline(Some(now)).is_late() && !unlimited.with_deadline(in_an_hour).is_late()
+        );
         let expired = Budget::new(&Limits {
             time: Some(Duration::ZERO),
             memory_bytes: None,
         });
-        assert!(expired.at_most(hour).is_late());
+        assert!(expired.with_deadline(in_an_hour).is_late());
     }
 
     #[test]

@@ -8,7 +8,7 @@ mod likeliest;
 mod several;
 mod stream;
 
-use super::{find_history, print_results_of_command};
+use super::{find_history, print_results};
 use crate::analysis::{self, CheckSettings, RunAnalysis};
 use crate::cli::CheckOptions;
 use crate::process::mutex::lock;
@@ -57,7 +57,7 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
     let is_file = !is_joined && directory.is_none() && results.run.is_none();
     let typed = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
     let report = (is_file && results.verdict == Outcome::Invalid).then(|| report_arguments(typed.skip(1)));
-    Ok(print_results_of_command(results, directory, options.format, report.as_deref()).into())
+    Ok(print_results(results, directory, options.format, report.as_deref()).into())
 }
 
 /// Checks a single history, which may consist of several files.

@@ -13,7 +13,7 @@ pub fn show(options: &RunOptions) -> Result<ExitCode> {
     let results = run
         .results()
         .with_context(|| format!("{shown} has no verdict yet; check it with: harness check"))?;
-    print_results(&results, Some(&shown), Format::Human);
+    print_results(&results, Some(&shown), Format::Human, None);
     // Unlike `harness test`, this command succeeds regardless of the verdict.
     Ok(ExitCode::SUCCESS)
 }

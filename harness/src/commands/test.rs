@@ -7,7 +7,7 @@ mod again;
 mod series;
 mod suite;
 
-use super::{fail, print_error, print_results_of_command, refuse, replay};
+use super::{fail, print_error, print_results, refuse, replay};
 use crate::analysis;
 use crate::cli::{self, Command, Parsed, TestCommand, TestOptions};
 use crate::plan::config::{RunConfig, Seed};
@@ -307,7 +307,7 @@ fn publish(results: &Results, directory: Option<&str>, options: &TestOptions, ev
     }
     let is_typed = options.die_with.is_none() && options.one_of.is_none();
     let typed = results.run.as_ref().filter(|_| is_typed).and_then(again::typed);
-    let code = print_results_of_command(results, directory, options.format, typed.as_deref());
+    let code = print_results(results, directory, options.format, typed.as_deref());
     if options.one_of.is_some() {
         code
     } else {

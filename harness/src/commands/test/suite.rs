@@ -9,7 +9,7 @@ pub use files::{Entry, files};
 use crate::batch::child;
 use crate::batch::series::Tally;
 use crate::cli::{TestOptions, with_hyphens};
-use crate::commands::{print, print_results_of_command};
+use crate::commands::{print, print_results};
 use crate::process::resources::{self, Jobs};
 use crate::process::stop::Stop;
 use crate::process::{error_text, exit, redaction};
@@ -87,7 +87,7 @@ pub fn run_one(options: &TestOptions, file: &Entry) -> Result<u8> {
             options.junit.as_deref(),
             options.markdown.as_deref(),
         );
-        let code = print_results_of_command(&results, directory.as_deref(), options.format, None);
+        let code = print_results(&results, directory.as_deref(), options.format, None);
         Ok(super::excuse_unknown(options, code, results.failure().is_some()))
     })
 }
