@@ -132,48 +132,33 @@ impl<V: Variable> Template<V> {
         while let Some(brace) = rest.find('{') {
             let (before, from_brace) = rest.split_at(brace);
             literal.push_str(before);
-            if let Some((inner, after)) = split_base64(from_brace) {
-                if !literal.is_empty() {
-                    parts.push(Part::Text(std::mem::take(&mut literal)));
-                }
-                parts.push(Part::Base64(Template::parse(inner)?));
-                rest = after;
-                continue;
-            }
             // After a `$`, the text may be a variable of the program.
-            if let Some((role, after)) =
-                split_role(from_brace).filter(|_| V::HAS_ROLES || !before.ends_with('$'))
+            let follows_dollar = before.ends_with('$');
+            let is_foreign = |name: &str| name.contains('.') && V::FIELD.is_none() && follows_dollar;
+            let (part, after) = if let Some((inner, after)) = split_base64(from_brace) {
+                (Part::Base64(Template::parse(inner)?), after)
+            } else if let Some((role, after)) = split_role(from_brace)
+                && (V::HAS_ROLES || !follows_dollar)
             {
                 if !V::HAS_ROLES {
                     return Err(unknown_variable(&format!("role.{role}"), V::names()));
                 }
-                if !literal.is_empty() {
-                    parts.push(Part::Text(std::mem::take(&mut literal)));
-                }
-                parts.push(Part::Role(role.to_owned()));
-                rest = after;
-                continue;
-            }
-            if let Some((secret, after)) = Secret::split(from_brace) {
-                if !literal.is_empty() {
-                    parts.push(Part::Text(std::mem::take(&mut literal)));
-                }
-                parts.push(Part::Secret(secret));
-                rest = after;
-                continue;
-            }
-            let is_foreign = |name: &str| name.contains('.') && V::FIELD.is_none() && before.ends_with('$');
-            let Some(name) = variable_name(from_brace).filter(|name| !is_foreign(name)) else {
+                (Part::Role(role.to_owned()), after)
+            } else if let Some((secret, after)) = Secret::split(from_brace) {
+                (Part::Secret(secret), after)
+            } else if let Some(name) = variable_name(from_brace).filter(|name| !is_foreign(name)) {
+                let variable = V::named(name).ok_or_else(|| unknown_variable(name, V::names()))?;
+                (Part::Variable(variable), &from_brace[name.len() + 2..])
+            } else {
                 literal.push('{');
                 rest = &from_brace[1..];
                 continue;
             };
-            let variable = V::named(name).ok_or_else(|| unknown_variable(name, V::names()))?;
             if !literal.is_empty() {
                 parts.push(Part::Text(std::mem::take(&mut literal)));
             }
-            parts.push(Part::Variable(variable));
-            rest = &from_brace[name.len() + 2..];
+            parts.push(part);
+            rest = after;
         }
         literal.push_str(rest);
         if !literal.is_empty() {
