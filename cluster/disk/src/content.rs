@@ -33,7 +33,7 @@ use survival::{BLOCK_BYTES, Survival, round_out};
 const CHANGES_MAX: usize = 65_536;
 
 /// A file's current and synced state.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Content {
     size: u64,
     synced_size: u64,
@@ -107,10 +107,7 @@ impl Content {
         Content {
             size,
             synced_size: size,
-            changes: Vec::new(),
-            dirty_since: None,
-            inode: Inode::default(),
-            required_position: 0,
+            ..Content::default()
         }
     }
 

@@ -139,6 +139,7 @@ pub fn format_duration(duration: Duration) -> String {
 }
 
 /// Prints the results of the checks, and counts them.
+#[derive(Default)]
 pub struct Report {
     color: bool,
     is_silent: bool,
@@ -155,13 +156,7 @@ impl Report {
     pub fn new(color: bool) -> Report {
         Report {
             color,
-            is_silent: false,
-            first_hint: None,
-            first_step: None,
-            shown: BTreeSet::new(),
-            passed: 0,
-            failed: 0,
-            warnings: 0,
+            ..Report::default()
         }
     }
 

@@ -40,7 +40,7 @@ impl Chunk {
 
 /// One direction of a connection. Positions in the stream are counted from 0, and sequence numbers
 /// are positions relative to `first`, modulo 2^32.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Flow {
     /// Sequence number of position 0.
     first: u32,
@@ -66,14 +66,7 @@ impl Flow {
     pub fn new(first: u32) -> Flow {
         Flow {
             first,
-            sent: 0,
-            arrived: 0,
-            written: 0,
-            out_of_order: BTreeMap::new(),
-            lost: BTreeMap::new(),
-            retry_at: None,
-            losses: 0,
-            has_ended: false,
+            ..Flow::default()
         }
     }
 

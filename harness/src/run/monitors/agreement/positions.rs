@@ -121,6 +121,7 @@ struct Side<'a> {
     may_be_mixed: bool,
 }
 
+#[derive(Default)]
 pub struct Positions {
     /// A full map replaces `older`.
     values: HashMap<Position, Vec<Value>>,
@@ -147,19 +148,10 @@ pub struct Positions {
 impl Positions {
     pub fn new(nodes: usize) -> Positions {
         Positions {
-            values: HashMap::new(),
-            older: HashMap::new(),
-            bytes: 0,
             recent: Vec::from_iter((0..nodes).map(|_| Default::default())),
-            open: VecDeque::new(),
-            lines: 0,
             has_threads: vec![None; nodes],
-            program_mixes: false,
-            usual_writes: HashSet::new(),
-            shapes: HashMap::new(),
-            agreeing: 0,
             matches: vec![0; nodes],
-            findings: Findings::default(),
+            ..Positions::default()
         }
     }
 
