@@ -23,8 +23,7 @@ pub fn spans(
     let flapping = flapping(faults);
     let is_flapping = |time_ns: u64| flapping.iter().any(|interval| contains(*interval, time_ns));
     let mut spans = Vec::new();
-    for pair in changes(active, main_ns).windows(2) {
-        let (change, next) = (pair[0], pair[1]);
+    for &[change, next] in changes(active, main_ns).array_windows() {
         let start_ns = change.saturating_add(failover_ns);
         let is_long_enough = start_ns.saturating_add(SHORTEST_NS) <= next;
         if is_long_enough && !is_flapping(change) && !any_contains(not_steady, change) {

@@ -24,8 +24,7 @@ pub fn longest_ns(span: &FaultSpan, all: &[FaultSpan], no_quorum: &[(u64, u64)],
     let stopped = stops.iter().map(|(_, stopped)| stopped);
     let changes = changes(stopped.chain(no_quorum).copied(), (start_ns, end_ns));
     let (mut longest_ns, mut exposed_ns) = (0, 0);
-    for pair in changes.windows(2) {
-        let (from_ns, to_ns) = (pair[0], pair[1]);
+    for &[from_ns, to_ns] in changes.array_windows() {
         let is_running = |node: &str| {
             !stops.iter().any(|(nodes, (stopped_ns, started_ns))| {
                 *stopped_ns <= from_ns && from_ns < *started_ns && nodes.iter().any(|it| it == node)

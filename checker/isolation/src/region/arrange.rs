@@ -91,8 +91,7 @@ impl Region {
         for (key, unordered) in self.keys.iter().enumerate() {
             let mut order: Vec<usize> = (0..unordered.writers.len()).collect();
             order.sort_by_key(|writer| position[unordered.writers[*writer] as usize]);
-            for pair in order.windows(2) {
-                let (first, second) = (pair[0], pair[1]);
+            for &[first, second] in order.array_windows() {
                 if !unordered.is_before(first, second) {
                     let time = position[unordered.writers[second] as usize];
                     guesses.push((time, Conclusion { key, first, second }));

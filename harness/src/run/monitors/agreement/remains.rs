@@ -67,9 +67,8 @@ impl RecentLines {
             self.lines.pop_front();
             self.forgotten += 1;
         }
-        let kept = (0..=line.len().min(KEPT_LINE_BYTES)).rfind(|&end| line.is_char_boundary(end));
-        self.lines
-            .push_back((line[..kept.unwrap_or(0)].trim().to_owned(), is_match));
+        let kept = &line[..line.floor_char_boundary(KEPT_LINE_BYTES)];
+        self.lines.push_back((kept.trim().to_owned(), is_match));
     }
 
     /// Examines the line with this number, whose text is `own`. A forgotten line has no remains.
