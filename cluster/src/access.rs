@@ -120,10 +120,7 @@ pub(crate) fn create(
     }
     let access = |node: &NodeInfo| {
         let ip = network.ip(&node.name).to_string();
-        let mut variables = tls
-            .as_ref()
-            .map(|(.., variables)| variables.clone())
-            .unwrap_or_default();
+        let mut variables = tls.as_ref().map_or_default(|(.., variables)| variables.clone());
         let tls = tls.as_ref().map(|(recipe, config, _)| Tls {
             config: config.clone(),
             server_name: recipe.server_name(node, &ip),

@@ -197,8 +197,7 @@ impl Network {
     /// invalid output. Empty unless the backend is [`Backend::Messages`].
     pub fn invalid_output(&self) -> Vec<(String, String)> {
         self.messages()
-            .map(|messages| messages.invalid_output())
-            .unwrap_or_default()
+            .map_or_default(|messages| messages.invalid_output())
     }
 
     /// Delays every message between nodes, and between nodes and services, for the rest of the run
@@ -387,10 +386,7 @@ impl Network {
         let Some(reason) = backend.obstacle(need) else {
             return Ok(());
         };
-        let alternative = backend
-            .alternative()
-            .map(|text| format!("; {text}"))
-            .unwrap_or_default();
+        let alternative = backend.alternative().map_or_default(|text| format!("; {text}"));
         Err(failure!(
             "this network does not support the rule: {reason}{alternative}"
         ))

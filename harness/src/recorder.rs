@@ -362,8 +362,7 @@ impl Recorder {
         lock(&self.state)
             .held_exits
             .as_mut()
-            .map(std::mem::take)
-            .unwrap_or_default()
+            .map_or_default(std::mem::take)
     }
 
     /// Holds or records an unexpected exit.

@@ -239,8 +239,7 @@ impl Store {
 /// The last component of a path. For a run's directory, that is the run's identifier.
 fn id_of(path: &Path) -> String {
     path.file_name()
-        .map(|name| name.to_string_lossy().into_owned())
-        .unwrap_or_default()
+        .map_or_default(|name| name.to_string_lossy().into_owned())
 }
 
 /// Start time in an identifier: the part before the seed.

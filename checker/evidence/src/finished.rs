@@ -78,9 +78,8 @@ fn answered(history: &History, analysis: &Analysis, responses: &FinalResponses) 
         let answered = history.operations.iter();
         let answered = answered.filter(|operation| operations::is_answered(history, operation));
         let last_ns = answered.map(|operation| operation.end_ns).max();
-        let last = last_ns.map_or(String::new(), |last_ns| {
-            format!("; the last result came at {:.1} s", seconds(last_ns))
-        });
+        let last =
+            last_ns.map_or_default(|last_ns| format!("; the last result came at {:.1} s", seconds(last_ns)));
         return Rule::of_system(Failure::Stall, NAME, false, format!("{none}{last}"));
     }
     let Some((first, others)) = responses.silent_objects.split_first() else {

@@ -271,9 +271,7 @@ fn similar_file(dir: &Path, missing: &str) -> String {
     let files = files_below(dir);
     let similar = suggest::typo_of(stem(missing), files.iter().map(|file| stem(file)));
     let meant = files.iter().find(|file| Some(stem(file)) == similar);
-    meant.map_or(String::new(), |file| {
-        format!("; did you mean {}?", visible(file, 200))
-    })
+    meant.map_or_default(|file| format!("; did you mean {}?", visible(file, 200)))
 }
 
 fn relative(dir: &Path, path: &Path) -> Option<String> {

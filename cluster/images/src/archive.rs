@@ -129,9 +129,7 @@ impl Archive {
     pub fn image(&self, id: Option<&Digest>, wanted: &Platform) -> Result<Found, Problem> {
         let mut images = self.images()?;
         if let Some(id) = id {
-            let actual = images
-                .first()
-                .map_or_else(String::new, |image| image.id.to_string());
+            let actual = images.first().map_or_default(|image| image.id.to_string());
             return images
                 .into_iter()
                 .find(|image| image.id == *id)

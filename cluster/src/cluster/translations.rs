@@ -24,11 +24,7 @@ pub(super) fn of_clients(network: &Network, nodes: &[Node], view: &View) -> Tran
                 .into_iter()
                 .flat_map(|it| it.translation.paths.replacements.clone()),
         ),
-        texts: node
-            .machine
-            .needs()
-            .map(|it| it.texts.clone())
-            .unwrap_or_default(),
+        texts: node.machine.needs().map_or_default(|it| it.texts.clone()),
     };
     Translation {
         router: network.router(CLIENT),

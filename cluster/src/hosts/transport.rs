@@ -76,8 +76,7 @@ pub fn start_agent(
                 .recv_timeout(Duration::from_secs(1))
                 .unwrap_or_default();
             let last_line = last_line.lines().rev().find(|line| !line.trim().is_empty());
-            let last_line =
-                last_line.map_or(String::new(), |line| format!(": {}", visible(line.trim(), 300)));
+            let last_line = last_line.map_or_default(|line| format!(": {}", visible(line.trim(), 300)));
             Err(failure!("{reason}{last_line}; try `{} true`", words.join(" ")))
         }
     }

@@ -77,9 +77,7 @@ pub fn ending(status: ExitStatus) -> Ending {
         (Some(code), _) => Ending::Status(code),
         (None, Some(number)) => Ending::Signal {
             number,
-            name: Signal::try_from(number)
-                .map(|signal| signal.to_string())
-                .unwrap_or_default(),
+            name: Signal::try_from(number).map_or_default(|signal| signal.to_string()),
             circumstance: String::new(),
         },
         (None, None) => Ending::Other(status.to_string()),

@@ -90,10 +90,7 @@ fn report_arguments(mut typed: impl Iterator<Item = String>) -> Vec<String> {
 fn overrides_run_settings(options: &CheckOptions, analysis: &RunAnalysis) -> bool {
     let settings = &options.settings.to_settings();
     let has_other_model = settings.model().is_some() && settings.model() != analysis.stored_model();
-    let stored_evidence = analysis
-        .info
-        .as_ref()
-        .map_or_else(Default::default, |info| info.strictness());
+    let stored_evidence = analysis.info.as_ref().map_or_default(|info| info.strictness());
     has_other_model
         || settings
             .evidence

@@ -20,9 +20,7 @@ pub(super) fn subscriptions(config: &RunConfig, chosen: &Chosen, system: &System
         return Ok(BTreeMap::new());
     }
     let recipe = system.workloads.get(&chosen.section);
-    let recipes = recipe
-        .map(|recipe| recipe.subscriptions.clone())
-        .unwrap_or_default();
+    let recipes = recipe.map_or_default(|recipe| recipe.subscriptions.clone());
     if let Operations::Program(program) = &chosen.operations {
         if ![WATCH, WATCH_ALL].iter().any(|f| program.has_optional(f)) {
             bail!(

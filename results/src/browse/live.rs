@@ -166,9 +166,7 @@ impl Live {
         let Ok(line) = serde_json::from_slice::<Line<'_>>(bytes) else {
             if self.header.is_none() {
                 self.header = serde_json::from_slice(bytes).ok();
-                self.setup = serde_json::from_slice::<FirstLine>(bytes)
-                    .map(|it| it.setup)
-                    .unwrap_or_default();
+                self.setup = serde_json::from_slice::<FirstLine>(bytes).map_or_default(|it| it.setup);
             }
             return;
         };

@@ -184,8 +184,7 @@ impl Results {
     /// The story of the stepped round as lines of plain text. Empty if the run has none.
     pub fn story_lines(&self) -> Vec<String> {
         self.story()
-            .map(|story| story.text(false, usize::MAX, false))
-            .unwrap_or_default()
+            .map_or_default(|story| story.text(false, usize::MAX, false))
     }
 
     /// `Register k7, step by step`

@@ -36,9 +36,7 @@ impl Story<'_> {
     /// ` after truncating state.json, before writing it`, or nothing for a crash of an idle node.
     pub fn crash_moment(&self, step: usize) -> String {
         let held = self.trace.call_ended_in(step);
-        held.map_or_else(String::new, |it| {
-            format!(" {}", visible(&it.moment(), PHRASE_CHARS_MAX))
-        })
+        held.map_or_default(|it| format!(" {}", visible(&it.moment(), PHRASE_CHARS_MAX)))
     }
 
     /// `n2 is killed, and restarts`

@@ -75,9 +75,7 @@ pub(super) fn last_reads(
             .for_each(|reads| reads.sort_unstable_by_key(|read| read.reader));
         by_key
     };
-    let settled = settled_ns(history, updates(), catch_up_ns)
-        .map(reads_from)
-        .unwrap_or_default();
+    let settled = settled_ns(history, updates(), catch_up_ns).map_or_default(reads_from);
     if settled.values().flatten().any(|read| !is_isolated(read.reader)) || !phases(history).is_empty() {
         return settled;
     }

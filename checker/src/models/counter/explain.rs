@@ -46,9 +46,7 @@ pub(super) fn explain_shortfall(core: &[&CounterCall], first: usize) -> Option<S
         amount(call).filter(|_| call.precedes(last) && (anchor.is_none() || others[0].precedes(call)))
     };
     let added: i128 = core[additions.clone()].iter().map(counted).sum::<Option<_>>()?;
-    let start = anchor.map_or_else(String::new, |it| {
-        format!("{} returned {}, and then ", letter(0), show(it))
-    });
+    let start = anchor.map_or_default(|it| format!("{} returned {}, and then ", letter(0), show(it)));
     let adders = listed(&Vec::from_iter(additions.map(letter)), "and");
     Some(format!(
         "{} returned {}, but {start}{adders} added {added}.",

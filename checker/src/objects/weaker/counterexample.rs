@@ -149,9 +149,7 @@ impl Wording<'_> {
         let (spec, history) = (self.objects.spec(entry.key), self.objects.history);
         let output = entry.call.output.map(|output| spec.show_output(&output));
         let output = output.filter(|output| output != "ok");
-        let output = output.map_or_else(String::new, |output| {
-            format!(" → {}", sentence::response(&output))
-        });
+        let output = output.map_or_default(|output| format!(" → {}", sentence::response(&output)));
         let name = plain(history.key_name(entry.key).trim_matches('"'));
         let key = match history.keys[entry.key as usize] {
             null if null.is_null() => String::new(),

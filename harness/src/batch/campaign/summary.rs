@@ -148,9 +148,7 @@ pub fn headline(campaign: &Campaign) -> String {
 
 /// Seed, shard and duration, then time utilisation, crash points and known findings, then the remarks.
 pub fn facts(campaign: &Campaign) -> Vec<String> {
-    let part = campaign
-        .shard
-        .map_or(String::new(), |shard| format!(", part {shard}"));
+    let part = campaign.shard.map_or_default(|shard| format!(", part {shard}"));
     let took_s = campaign.took_s as u64;
     let took = match took_s / 60 {
         0 => format!("{took_s} s"),

@@ -108,10 +108,7 @@ pub fn repetition(
         Some(Operations::Program(program)) => program.words(),
         _ => Vec::new(),
     };
-    let mut settings = system
-        .as_ref()
-        .map(|system| system.settings.clone())
-        .unwrap_or_default();
+    let mut settings = system.as_ref().map_or_default(|system| system.settings.clone());
     for (name, value) in config.set.iter().filter_map(|pair| pair.split_once('=')) {
         settings.insert(name.to_owned(), value.to_owned());
     }
@@ -124,8 +121,7 @@ pub fn repetition(
             .or_else(replays),
         description: system
             .as_ref()
-            .map(|system| system.description.clone())
-            .unwrap_or_default(),
+            .map_or_default(|system| system.description.clone()),
         workload_comment: workload_comment(&info.descriptor_text, &info.workload),
         settings: redaction.words(&settings),
         fault_purposes: fault_purposes(run).unwrap_or_default(),

@@ -158,10 +158,7 @@ async fn run_page(State(state): State<AppState>, UrlPath((name, id)): UrlPath<(S
 fn files_page(found: &RunEntry) -> Result<Response> {
     let directory = RunDir::at(&found.row.path);
     let (files, omitted) = files::list(directory.path());
-    let argv = directory
-        .info()
-        .map(|info| info.redacted().argv)
-        .unwrap_or_default();
+    let argv = directory.info().map_or_default(|info| info.redacted().argv);
     Ok(html(StatusCode::OK, run::page(found, &argv, &files, omitted)?))
 }
 

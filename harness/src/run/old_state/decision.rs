@@ -130,10 +130,7 @@ pub async fn refuse(trial: &mut Trial<'_>, suspicion: Suspicion) -> Result<()> {
 
 /// Proposes any value but `avoided` through each node, and then reads. Returns all decisions.
 async fn decisions(clients: &mut [Client], plan: &Plan, key: u64, avoided: &Value) -> Vec<Value> {
-    let values = plan
-        .workload_recipe()
-        .map(|it| it.values.clone())
-        .unwrap_or_default();
+    let values = plan.workload_recipe().map_or_default(|it| it.values.clone());
     let other = [101, 102]
         .map(|number| values.nth(number))
         .into_iter()

@@ -164,10 +164,7 @@ async fn find_old_value(
     let (node, result) = (client.node(), visible(&result.to_string(), 60));
     let old = OldValue {
         finding: format!("{node} returned {result}{object} before the first update"),
-        places: client
-            .cluster()
-            .map(|it| it.possible_old_state(node))
-            .unwrap_or_default(),
+        places: client.cluster().map_or_default(|it| it.possible_old_state(node)),
     };
     Some((key, old))
 }

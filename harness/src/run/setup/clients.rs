@@ -43,8 +43,7 @@ pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: 
             && plan.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag),
         retried_functions: plan
             .workload_recipe()
-            .map(WorkloadRecipe::retried_functions)
-            .unwrap_or_default(),
+            .map_or_default(WorkloadRecipe::retried_functions),
         backlog: Arc::default(),
         last_values: Arc::default(),
         framing: Arc::default(),

@@ -66,9 +66,7 @@ pub fn for_missing_functions(run: &Run<'_>) -> Option<AdviceRow> {
             .options
             .nemesis(|_| false)
             .filter(|_| run.coverage.calm.total() < run.coverage.main.total());
-        let calmer = calmer.map_or(String::new(), |flag| {
-            format!(", or else, to rule out the faults, {flag}")
-        });
+        let calmer = calmer.map_or_default(|flag| format!(", or else, to rule out the faults, {flag}"));
         let finding = format!(
             "{} After the main phase, such operations succeeded.",
             dominant.finding(run)

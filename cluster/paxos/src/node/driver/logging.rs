@@ -49,9 +49,8 @@ impl Driver {
 
 /// The log line of a promise and the accepted proposal that it reports.
 fn promised(name: &str, ballot: &Ballot, to: &NodeId, accepted: Option<&Proposal>) -> String {
-    let reported = accepted.map_or_else(String::new, |proposal| {
-        format!(" accepted={} value={}", proposal.ballot, proposal.value)
-    });
+    let reported =
+        accepted.map_or_default(|proposal| format!(" accepted={} value={}", proposal.ballot, proposal.value));
     format!("promised decree={name} ballot={ballot} to={to}{reported}")
 }
 

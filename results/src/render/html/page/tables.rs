@@ -120,11 +120,7 @@ pub fn figures(results: &Results, coverage: &Coverage) -> Vec<(String, String)> 
 /// The figures of a run that has only stepped rounds.
 pub fn search(results: &Results) -> Vec<(&'static str, String)> {
     let mut rows = Vec::from_iter(results.stepped_rounds.map(|it| ("Stepped rounds", count(it))));
-    let faults = results
-        .run
-        .as_ref()
-        .map(RunInfo::stepped_faults)
-        .unwrap_or_default();
+    let faults = results.run.as_ref().map_or_default(RunInfo::stepped_faults);
     rows.extend((!faults.is_empty()).then(|| ("Faults of the search", names(&faults))));
     if let Some(trace) = &results.steps {
         let elapsed_ms = trace

@@ -41,9 +41,7 @@ pub fn call(row: &SuspectRow) -> String {
 pub fn when(row: &SuspectRow) -> String {
     match row.end_ns {
         // The history has no times.
-        None | Some(0) if row.start_ns == 0 => {
-            row.position.as_ref().map(ToString::to_string).unwrap_or_default()
-        }
+        None | Some(0) if row.start_ns == 0 => row.position.as_ref().map_or_default(ToString::to_string),
         Some(end) if row.kind != "info" => format!("{} – {}", moment(row.start_ns), moment(end)),
         _ => format!("from {}", moment(row.start_ns)),
     }
