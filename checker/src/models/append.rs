@@ -272,6 +272,4 @@ impl<'h> Object<'h> for Append<'h> {
 }
 
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;

@@ -295,6 +295,4 @@ impl<'h> Object<'h> for AppendString<'h> {
 }
 
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;

@@ -309,6 +309,3 @@ fn element(call: &CollectionCall) -> Option<Value> {
         (Op::Remove, _) => None,
     }
 }
-
-#[cfg(test)]
-mod random;

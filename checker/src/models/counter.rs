@@ -339,6 +339,4 @@ fn returned(call: &CounterCall) -> Option<i128> {
 }
 
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;

@@ -24,8 +24,6 @@ mod explain;
 mod holds;
 mod loss;
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;
 mod tokens;
 

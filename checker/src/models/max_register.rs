@@ -263,6 +263,3 @@ fn legal_order(calls: &[MaxRegisterCall]) -> Result<Vec<u32>, Vec<u32>> {
     placed.sort_unstable();
     Ok(placed.into_iter().map(|(.., index)| index).collect())
 }
-
-#[cfg(test)]
-mod random;

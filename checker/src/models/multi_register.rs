@@ -379,6 +379,4 @@ impl MultiRegister<'_> {
 }
 
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;

@@ -349,6 +349,4 @@ fn stuck(table: &OpTable, limit: Limit) -> Inconclusive {
 }
 
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;

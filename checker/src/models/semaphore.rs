@@ -271,6 +271,3 @@ impl<'h, const MUTEX: bool> Object<'h> for Semaphore<'h, MUTEX> {
         }
     }
 }
-
-#[cfg(test)]
-mod random;

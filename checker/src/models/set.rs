@@ -349,6 +349,4 @@ impl ReadSet {
 }
 
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;

@@ -136,6 +136,4 @@ impl<'h> Object<'h> for UniqueIds<'h> {
 }
 
 #[cfg(test)]
-mod random;
-#[cfg(test)]
 mod tests;

@@ -301,6 +301,3 @@ impl<'h> Object<'h> for VersionedRegister<'h> {
         (!self.initial.is_null()).then(|| ("write", self.parser.values().to_json(self.initial)))
     }
 }
-
-#[cfg(test)]
-mod random;

@@ -1,7 +1,7 @@
 //! Compares the checker with brute force on small random histories, and checks that counterexamples are
 //! minimal.
 //!
-//! Each object has a simple reference implementation in its submodule `random`. It generates the responses
+//! Each object has a simple reference implementation in [`references`]. It generates the responses
 //! and defines the legal orders, and [`compare`] generates its tests.
 //!
 //! `CHECKER_RANDOM_HISTORIES=1000000` raises the number of histories per object from the default of 200, and
@@ -21,6 +21,7 @@ mod generate;
 pub mod limits;
 pub mod lost;
 pub mod mutations;
+mod references;
 mod sizes;
 mod spec;
 pub mod untimed;

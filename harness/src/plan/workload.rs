@@ -448,24 +448,6 @@ impl Kind {
         );
         (self.make)(stream(seed, STREAM_OPERATIONS), keys, options)
     }
-
-    /// Creates the workload of a seed, with the default limits of transactions.
-    #[cfg(test)]
-    pub fn make(
-        &self,
-        seed: u64,
-        ops_per_key: u32,
-        key_count: u32,
-        has_function: &dyn Fn(&str) -> bool,
-    ) -> Arc<dyn Workload> {
-        let options = WorkloadOptions {
-            ops_per_key,
-            key_count,
-            has_function,
-            transactions: TransactionLimits::default(),
-        };
-        self.make_with(seed, &options)
-    }
 }
 
 /// Random numbers of one operation: 64 words of the stream that no other operation uses.
@@ -482,6 +464,25 @@ fn read(key: u64) -> PlannedOperation {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl Kind {
+        /// Creates the workload of a seed, with the default limits of transactions.
+        pub fn make(
+            &self,
+            seed: u64,
+            ops_per_key: u32,
+            key_count: u32,
+            has_function: &dyn Fn(&str) -> bool,
+        ) -> Arc<dyn Workload> {
+            let options = WorkloadOptions {
+                ops_per_key,
+                key_count,
+                has_function,
+                transactions: TransactionLimits::default(),
+            };
+            self.make_with(seed, &options)
+        }
+    }
 
     #[test]
     fn only_objects_that_can_be_read_have_a_read() {

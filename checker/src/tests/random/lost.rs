@@ -197,9 +197,9 @@ fn every_model_has_a_reference_implementation_or_a_fixed_case() {
     let mut others = [&without_reads[..], &by_revision, &without_end].concat();
     others.extend(fixed_cases().iter().map(|(model, _)| *model));
 
-    let objects = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/models")).unwrap();
-    let sources =
-        objects.filter_map(|object| fs::read_to_string(object.unwrap().path().join("random.rs")).ok());
+    let references = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/tests/random/references");
+    let files = fs::read_dir(references).unwrap();
+    let sources = files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap());
     let sources: String = sources.collect();
     let words: Vec<&str> = sources.split([' ', ',', '\n']).collect();
     for model in Model::ALL {

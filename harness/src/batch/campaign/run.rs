@@ -1,9 +1,6 @@
 //! One run of a campaign: executes it in a temporary store, summarizes its results, and moves it to the
 //! campaign directory unless it is valid and free of crashes.
 
-#[cfg(test)]
-mod same_finding;
-
 use super::copy::copy_run;
 use super::disk_steps::DiskSteps;
 use super::document::{Combination, RunRow, ViolationKind};
@@ -293,6 +290,8 @@ fn adopt(run: &RunDir, from: &Path, campaign_directory: &Path) -> Result<RunDir>
 
 #[cfg(test)]
 mod tests {
+    mod same_finding;
+
     use super::super::document::tests::campaign;
     use super::*;
     use history::History;

@@ -1,7 +1,6 @@
 //! Every output shows the same finding. This test is here because only this module can also build a campaign's row.
 
-use super::super::document::tests::campaign;
-use super::Job;
+use super::{Job, campaign};
 use crate::analysis::check_again;
 use regex::Regex;
 use results::export::Repetition;
