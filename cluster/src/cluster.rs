@@ -8,10 +8,9 @@
 //! another reason than the SIGKILL, or if a node crashes during a restart, for example with a segmentation
 //! fault.
 //!
-//! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the transitions; `reset`
-//! for rounds; `private_files` for the user's files;
-//! `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
-//! where a node runs.
+//! Read next: `lifecycle` for the states of a node; `transitions` for starts, stops and pauses; `reset` for
+//! rounds; `stdio` for a node's input and output; `private_files` for the user's files; `versions` for
+//! upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for where a node runs.
 
 mod busy_machine;
 mod database;
@@ -40,7 +39,9 @@ mod reset;
 mod run_alias;
 mod start;
 mod start_time;
+mod stdio;
 mod stop;
+mod transitions;
 mod translations;
 mod values;
 mod versions;
@@ -61,26 +62,24 @@ pub use virtual_time::{RoundStart, VirtualClocks};
 
 use crate::access::{self, Access};
 use crate::error::{Context, Error, failure};
-use crate::log::{LogLines, LogWatch};
 use crate::network::{Addressing, Network};
 use crate::node_files::NodeFiles;
 use crate::threads::lock;
 use crate::tracer::Tracer;
 use crate::view::{Method, View};
 use descriptor::{NodeInfo, ReadyProbe, System};
-use disk::{DiskSpec, LossPolicy};
+use disk::DiskSpec;
 use node::{Node, SharedFiles};
 
 use crate::machine::local::guard::Guard;
 use crate::machine::{NodeClock, NodeDisk};
 use crate::site::Site;
-use regex::bytes::Regex as LinePattern;
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 /// Configuration of a [`Cluster`].
@@ -231,34 +230,6 @@ impl Cluster {
         })
     }
 
-    /// Starts a node and waits until it is ready. Runs to completion even if the future is dropped.
-    ///
-    /// # Errors
-    /// If the node is not down, or does not become ready. In the second case it is down again.
-    pub async fn start(&self, node: &str) -> Result<Started, StartError> {
-        self.start_with(node, None).await
-    }
-
-    /// Starts nodes concurrently and waits until they are ready. Returns their names in order, each with the
-    /// result of its start.
-    ///
-    /// If one node exits, all nodes are killed and some results are missing. The other nodes may depend on
-    /// the exited node, and would otherwise wait until their readiness timeout.
-    pub async fn start_together(&self, nodes: &[String]) -> Vec<(String, Result<Started, StartError>)> {
-        let indices: Vec<usize> = nodes.iter().filter_map(|node| self.index_of(node)).collect();
-        let shared = Arc::clone(&self.shared);
-        let guard = Arc::clone(&shared.starts).read_owned().await;
-        let results = run_to_completion(async move {
-            let _guard = guard;
-            shared.start_together(indices).await
-        })
-        .await;
-        let named = results
-            .into_iter()
-            .map(|(index, result)| (self.nodes()[index].clone(), result));
-        named.collect()
-    }
-
     /// The start groups, in startup order. The nodes of a group start together, and must be ready before the
     /// next group starts.
     pub fn start_groups(&self) -> &[Vec<String>] {
@@ -289,110 +260,6 @@ impl Cluster {
         self.shared.set_up_database().await?;
         self.shared.is_setup_finished.store(true, Ordering::Release);
         Ok(())
-    }
-
-    /// Starts a node like [`Cluster::start`], but interrupts its startup by sending SIGSTOP to all of its
-    /// processes. The node may then have loaded half of its data, or listen without responding. The
-    /// readiness timeout begins after the interruption.
-    ///
-    /// # Errors
-    /// As [`Cluster::start`]. Failing to stop the node is not an error.
-    pub async fn start_slowly(&self, node: &str, slow: SlowStart) -> Result<Started, StartError> {
-        self.start_with(node, Some(slow)).await
-    }
-
-    async fn start_with(&self, node: &str, slow: Option<SlowStart>) -> Result<Started, StartError> {
-        let index = self.index_to_start(node)?;
-        let shared = Arc::clone(&self.shared);
-        let start = async move { shared.start(index, slow).await };
-        let result = run_to_completion(start).await.map(|(started, _)| started);
-        let exit = result.as_ref().err().and_then(StartError::exit_record);
-        if let (Some(exit), Some(sender)) = (exit, &*lock(&self.shared.failed_restarts)) {
-            // Fails at the end of a run, when the receiver is gone.
-            let _ = sender.send(exit);
-        }
-        result
-    }
-
-    /// Kills all processes of a node with SIGKILL and waits until they are gone. The node may be
-    /// paused.
-    ///
-    /// # Errors
-    /// If the node is neither up nor paused, or exited before the signal reached it.
-    pub async fn kill(&self, node: &str) -> Result<Killed, Error> {
-        let index = self.index_for("kill", node)?;
-        self.shared.kill(index).await
-    }
-
-    /// Simulates a power failure: kills a node like [`Cluster::kill`], then drops unsynced changes
-    /// from its disk according to `policy`. Afterwards the node is down and its disk has power again.
-    /// If the node is starting, that start fails. Runs to completion even if the future is dropped.
-    ///
-    /// # Errors
-    /// - If the node is down or stopping, or has no disk. The call then has no effect.
-    /// - If the node exited before the signal reached it. Its disk still loses power.
-    /// - If the disk cannot be restored. The node then remains in the state *stopping*.
-    pub async fn lose_power(&self, node: &str, policy: LossPolicy) -> Result<PowerLost, Error> {
-        let index = self.index_for("kill", node)?;
-        let shared = Arc::clone(&self.shared);
-        run_to_completion(async move { shared.lose_power(index, policy).await }).await
-    }
-
-    /// Sends SIGTERM, or the descriptor's `stop_signal`, to a node's process group and waits until the
-    /// node has exited. Kills the node after `grace_period`. Neither exit is reported as unexpected. Runs to
-    /// completion even if the future is dropped.
-    ///
-    /// # Errors
-    /// If the node is not up. A paused node would not handle the signal.
-    pub async fn terminate(&self, node: &str, grace_period: Duration) -> Result<Terminated, Error> {
-        self.terminate_until(node, async move { tokio::time::sleep(grace_period).await })
-            .await
-    }
-
-    /// Like [`Cluster::terminate`], with a grace period that ends with a future.
-    ///
-    /// # Errors
-    /// If the node is not up.
-    pub async fn terminate_until(
-        &self,
-        node: &str,
-        grace_period: impl Future<Output = ()> + Send + 'static,
-    ) -> Result<Terminated, Error> {
-        let index = self.index_for("terminate", node)?;
-        let shared = Arc::clone(&self.shared);
-        run_to_completion(async move { shared.terminate(index, grace_period).await }).await
-    }
-
-    /// Stops every process of a node with SIGSTOP, including processes outside its process group, and
-    /// waits until the kernel confirms that all their threads are stopped. Connections stay open but
-    /// get no responses. Runs to completion even if the future is dropped.
-    ///
-    /// # Errors
-    /// If the node is not up or exits meanwhile. Also if the kernel does not confirm the stop; the
-    /// node then continues to run.
-    pub async fn pause(&self, node: &str) -> Result<Paused, Error> {
-        let index = self.index_for("pause", node)?;
-        let shared = Arc::clone(&self.shared);
-        run_to_completion(async move { shared.pause(index).await }).await
-    }
-
-    /// Resumes a paused node with SIGCONT and waits until the kernel confirms it. Runs to
-    /// completion even if the future is dropped.
-    ///
-    /// # Errors
-    /// If the node is not paused or exits meanwhile. Also if the kernel does not confirm that it
-    /// runs; the node is then still paused.
-    pub async fn resume(&self, node: &str) -> Result<Resumed, Error> {
-        let index = self.index_for("resume", node)?;
-        let shared = Arc::clone(&self.shared);
-        run_to_completion(async move { shared.resume(index).await }).await
-    }
-
-    /// Kills every node that has a process, paused or not, and waits until all are gone.
-    pub async fn stop_all(&self) {
-        for process in self.shared.kill_all() {
-            process.ended().await;
-        }
     }
 
     /// The current state of a node.
@@ -453,52 +320,6 @@ impl Cluster {
         }
     }
 
-    /// The version that a node runs, or will run at its next start. `None` if the descriptor has no versions
-    /// or there is no such node.
-    pub fn version(&self, node: &str) -> Option<String> {
-        let index = self.shared.nodes[self.index_of(node)?].version();
-        Some(self.shared.spec.system.versions.get(index)?.name.clone())
-    }
-
-    /// Runs the descriptor's pre-upgrade hook for a version. Does nothing if a node already has that version.
-    ///
-    /// # Errors
-    /// If there is no such version, or the hook keeps failing.
-    pub async fn prepare_version(&self, version: &str) -> Result<(), Error> {
-        self.shared.prepare_version(version).await
-    }
-
-    /// Runs the descriptor's post-upgrade hook for a version. Does nothing unless all nodes have that
-    /// version.
-    ///
-    /// # Errors
-    /// As [`Cluster::prepare_version`].
-    pub async fn finish_version(&self, version: &str) -> Result<(), Error> {
-        self.shared.finish_version(version).await
-    }
-
-    /// Sets the version for all later starts of a node that is down. Its data is kept. Runs to completion
-    /// even if the future is dropped.
-    ///
-    /// # Errors
-    /// If the node is not down, there is no such version, or the node's files cannot be written.
-    pub async fn change_version(&self, node: &str, version: &str) -> Result<(), Error> {
-        let index = self.known_index(node)?;
-        let (shared, version) = (Arc::clone(&self.shared), version.to_owned());
-        run_to_completion(async move { shared.change_version(index, &version).await }).await
-    }
-
-    /// Starts a node and kills it after the delay `after`, ready or not. Runs to completion even if the
-    /// future is dropped.
-    ///
-    /// # Errors
-    /// If the node is not down, or cannot be started at all.
-    pub async fn start_and_kill(&self, node: &str, after: Duration) -> Result<(), StartError> {
-        let index = self.index_to_start(node)?;
-        let shared = Arc::clone(&self.shared);
-        run_to_completion(async move { shared.start_and_kill(index, after).await }).await
-    }
-
     /// Returns the channel on which unexpected exits are reported.
     ///
     /// # Panics
@@ -514,30 +335,6 @@ impl Cluster {
         receiver
     }
 
-    /// Subscribes to the next matching line on a node's stdout or stderr, also across restarts.
-    /// Only the first [`crate::log::LINE_BYTES_MAX`] bytes of a line are searched.
-    ///
-    /// # Panics
-    /// If there is no such node.
-    pub fn watch_log(&self, node: &str, pattern: LinePattern) -> LogWatch {
-        self.node(node).watches.add(pattern)
-    }
-
-    /// Like [`Cluster::watch_log`], but reports every matching line until the receiver is dropped.
-    ///
-    /// # Panics
-    /// If there is no such node.
-    pub fn follow_log(&self, node: &str, pattern: LinePattern) -> LogLines {
-        self.node(node).watches.follow(pattern)
-    }
-
-    /// Passes the lines of all nodes to `follower`, until it is dropped.
-    pub fn follow_lines(&self, follower: &Arc<impl crate::LineFollower + 'static>) {
-        for (index, node) in self.shared.nodes.iter().enumerate() {
-            node.watches.add_follower(index, Arc::downgrade(follower) as _);
-        }
-    }
-
     /// Whether the node at this position in [`Cluster::nodes`] has several processes, or its process has ever had a second
     /// thread. `None` if the node is down, or on another machine.
     ///
@@ -546,23 +343,6 @@ impl Cluster {
     pub fn has_had_threads(&self, node: usize) -> Option<bool> {
         let process = self.shared.nodes[node].lock().process.clone();
         process?.has_had_threads()
-    }
-
-    /// The text that a node has printed after the last newline of its stdout and of its stderr.
-    ///
-    /// # Panics
-    /// If there is no such node.
-    pub fn unfinished_lines(&self, node: &str) -> Vec<String> {
-        self.node(node).watches.unfinished()
-    }
-
-    /// Whether a text from [`Cluster::write_stdin`] still waits for the node to read it.
-    ///
-    /// # Panics
-    /// If there is no such node.
-    pub fn has_unread_input(&self, node: &str) -> bool {
-        let process = self.node(node).lock().process.clone();
-        process.is_some_and(|process| process.has_unread_input())
     }
 
     /// The disk of a node.
@@ -618,18 +398,6 @@ impl Cluster {
         &self.shared.layout
     }
 
-    /// Writes a short text to the stdin of a node, if the descriptor has operations that use it.
-    ///
-    /// # Errors
-    /// If the node has no process, or its stdin is full or closed. Nothing is written then.
-    pub fn write_stdin(&self, node: &str, text: &str) -> Result<(), Error> {
-        let process = self.shared.nodes[self.known_index(node)?].lock().process.clone();
-        let process = process.ok_or_else(|| failure!("the node is down"))?;
-        process
-            .write_stdin(text)
-            .context("cannot write to the stdin of the node")
-    }
-
     /// A node's address as seen by clients.
     ///
     /// # Panics
@@ -661,17 +429,6 @@ impl Cluster {
     fn node(&self, name: &str) -> &Node {
         let index = self.index_of(name).unwrap_or_else(|| panic!("no node {name:?}"));
         &self.shared.nodes[index]
-    }
-
-    /// Looks up a node's index. `verb` names the operation in the error message.
-    fn index_for(&self, verb: &str, node: &str) -> Result<usize, Error> {
-        let index = self.index_of(node);
-        index.ok_or_else(|| failure!("cannot {verb} {node:?}: there is no node of this name"))
-    }
-
-    fn index_to_start(&self, node: &str) -> Result<usize, StartError> {
-        let node = node.to_owned();
-        self.index_of(&node).ok_or(StartError::Unknown { node })
     }
 
     fn known_index(&self, node: &str) -> Result<usize, Error> {

@@ -5,7 +5,7 @@
 
 use super::node::Membership;
 use super::readiness::describe_failure;
-use super::{NodeState, Shared, StartError};
+use super::{Cluster, NodeState, Shared, StartError, run_to_completion};
 use crate::error::{Error, failure};
 use crate::threads::run_blocking;
 use descriptor::{NodeVariables, Version};
@@ -20,6 +20,43 @@ const COMMAND_MAX: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 /// Maximum length of a failure reason, in characters.
 const REASON_CHARS_MAX: usize = 300;
+
+impl Cluster {
+    /// The version that a node runs, or will run at its next start. `None` if the descriptor has no versions
+    /// or there is no such node.
+    pub fn version(&self, node: &str) -> Option<String> {
+        let index = self.shared.nodes[self.index_of(node)?].version();
+        Some(self.shared.spec.system.versions.get(index)?.name.clone())
+    }
+
+    /// Runs the descriptor's pre-upgrade hook for a version. Does nothing if a node already has that version.
+    ///
+    /// # Errors
+    /// If there is no such version, or the hook keeps failing.
+    pub async fn prepare_version(&self, version: &str) -> Result<(), Error> {
+        self.shared.prepare_version(version).await
+    }
+
+    /// Runs the descriptor's post-upgrade hook for a version. Does nothing unless all nodes have that
+    /// version.
+    ///
+    /// # Errors
+    /// As [`Cluster::prepare_version`].
+    pub async fn finish_version(&self, version: &str) -> Result<(), Error> {
+        self.shared.finish_version(version).await
+    }
+
+    /// Sets the version for all later starts of a node that is down. Its data is kept. Runs to completion
+    /// even if the future is dropped.
+    ///
+    /// # Errors
+    /// If the node is not down, there is no such version, or the node's files cannot be written.
+    pub async fn change_version(&self, node: &str, version: &str) -> Result<(), Error> {
+        let index = self.known_index(node)?;
+        let (shared, version) = (Arc::clone(&self.shared), version.to_owned());
+        run_to_completion(async move { shared.change_version(index, &version).await }).await
+    }
+}
 
 impl Shared {
     pub(super) async fn prepare_version(&self, name: &str) -> Result<(), Error> {
