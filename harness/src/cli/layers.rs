@@ -6,7 +6,13 @@
 //! `--schedule` on the command line disables `nemesis` in the file. Hidden commands and flags,
 //! which only the harness itself uses, have no other sources.
 //!
-//! Read next: `config_file` for the format of the file, `print_config` for `--print-config`.
+//! Read next: `names` for the variables and keys, `validation` for their values, `config_file` for the format
+//! of the file, `print_config` for `--print-config`.
+
+mod names;
+mod validation;
+
+pub use names::{commands, configurable_args, key, variable, variables_set};
 
 use super::config_file::{ConfigFile, Entry};
 use super::maelstrom;
@@ -17,16 +23,14 @@ use anyhow::{Result, anyhow, bail};
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use descriptor::suggest;
+use names::misspelt_variables;
 use std::borrow::Cow;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use validation::{check_file, check_values};
 
 /// The configuration file that is read if it exists.
 pub const DEFAULT_FILE: &str = "harness.toml";
-const PREFIX: &str = "HARNESS_";
-/// Flags that select or show the sources and therefore have no other source themselves.
-const FLAG_ONLY: [&str; 4] = ["config", "print_config", "help", "version"];
 
 /// A command line completed from the other sources.
 #[derive(Default)]
@@ -252,29 +256,6 @@ impl<'a> Sources<'a> {
     }
 }
 
-/// The commands for users, which have other sources than the command line.
-pub fn commands(base: &Command) -> impl Iterator<Item = &Command> {
-    base.get_subcommands().filter(|command| !command.is_hide_set())
-}
-
-/// The arguments of a command that have a variable and a key, including the global ones.
-pub fn configurable_args<'a>(base: &'a Command, command: &'a Command) -> impl Iterator<Item = &'a Arg> {
-    let own = command.get_arguments();
-    own.chain(base.get_arguments()).filter(|arg| {
-        let is_flag = arg.get_long().is_some() || arg.get_id() == "system";
-        is_flag && !arg.is_hide_set() && !FLAG_ONLY.contains(&arg.get_id().as_str())
-    })
-}
-
-pub fn key(arg: &Arg) -> String {
-    arg.get_long()
-        .map_or_else(|| arg.get_id().to_string(), str::to_owned)
-}
-
-pub fn variable(arg: &Arg) -> String {
-    format!("{PREFIX}{}", key(arg).to_uppercase().replace('-', "_"))
-}
-
 /// Reads the file of `--config` or `HARNESS_CONFIG`, else `harness.toml` if it exists. An empty
 /// path means no file.
 fn read_file(typed: &ArgMatches) -> Result<ConfigFile> {
@@ -301,75 +282,8 @@ fn find_entry<'a>(file: &'a ConfigFile, command: &str, arg: &Arg) -> Option<&'a 
     find_in(Some(command)).or_else(of_check).or_else(|| find_in(None))
 }
 
-/// Checks the keys and values of all commands, not only of the current one, so that mistakes show
-/// up at once.
-fn check_file(base: &Command, file: &ConfigFile) -> Result<()> {
-    for entry in &file.entries {
-        check_entry(base, entry).map_err(|error| anyhow!("{}:{}: {error}", file.name, entry.line))?;
-    }
-    Ok(())
-}
-
-fn check_entry(base: &Command, entry: &Entry) -> Result<()> {
-    let table = entry.table.as_deref();
-    if let Some(table) = table
-        && !commands(base).any(|command| command.get_name() == table)
-    {
-        let names = commands(base).map(|command| command.get_name());
-        bail!(suggest::unknown("command", table, names));
-    }
-    let mut known: Vec<String> = Vec::new();
-    let mut is_known = false;
-    let addressed = commands(base).filter(|command| table.is_none_or(|table| command.get_name() == table));
-    for command in addressed {
-        for arg in configurable_args(base, command) {
-            if key(arg) == entry.key {
-                is_known = true;
-                check_values(base, command.get_name(), arg, &entry.values)
-                    .map_err(|error| anyhow!("{}: {error}", entry.key))?;
-            }
-            known.push(key(arg));
-        }
-    }
-    if is_known {
-        return Ok(());
-    }
-    known.sort();
-    known.dedup();
-    let kind = table.map_or("key".to_owned(), |table| format!("key of [{table}]"));
-    Err(suggest::unknown(&kind, &entry.key, &known).into())
-}
-
 fn is_switch(arg: &Arg) -> bool {
     matches!(arg.get_action(), ArgAction::SetTrue)
-}
-
-/// Checks the values of an argument by parsing a command line with them. Returns clap's message.
-fn check_values(base: &Command, command: &str, arg: &Arg, values: &[String]) -> Result<()> {
-    let mut words = vec!["harness".to_owned(), command.to_owned()];
-    match (arg.get_long(), arg.get_action()) {
-        (Some(_), ArgAction::SetTrue) => match values {
-            [value] if value == "true" || value == "false" => return Ok(()),
-            _ => bail!("expected true or false"),
-        },
-        (Some(_), ArgAction::Count) => match values {
-            [value] if value.parse::<u8>().is_ok() => return Ok(()),
-            _ => bail!("expected a number from 0 to 255"),
-        },
-        (Some(_), ArgAction::Set) if values.len() != 1 && arg.get_value_delimiter().is_none() => {
-            bail!("expected a single value");
-        }
-        (Some(long), _) => words.extend(values.iter().map(|value| format!("--{long}={value}"))),
-        (None, _) => words.extend(values.iter().cloned()),
-    }
-    let Err(error) = base.clone().try_get_matches_from(&words) else {
-        return Ok(());
-    };
-    match error.kind() {
-        // These depend on the other arguments, not on this value.
-        ErrorKind::MissingRequiredArgument | ErrorKind::ArgumentConflict => Ok(()),
-        _ => bail!(super::first_line(&error)),
-    }
 }
 
 /// Sets the default values of an argument.
@@ -396,39 +310,6 @@ fn with_default(base: Command, command: &str, arg: &Arg, values: Vec<String>) ->
     } else {
         base.mut_subcommand(command, |subcommand| subcommand.mut_arg(id, set_default))
     }
-}
-
-/// Returns a note for each variable that looks like a misspelt option. Other programs may use the
-/// prefix too, so only names that are close to a known one count.
-fn misspelt_variables(base: &Command) -> Vec<String> {
-    if variables_set().is_empty() {
-        return Vec::new();
-    }
-    let mut known: Vec<String> = vec![format!("{PREFIX}CONFIG")];
-    for command in commands(base) {
-        known.extend(configurable_args(base, command).map(variable));
-    }
-    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
-    let unknown = names.filter(|name| name.starts_with(PREFIX) && !known.contains(name));
-    let note = |name: String| {
-        let nearest = suggest::typo_of(
-            &name[PREFIX.len()..],
-            known.iter().map(|variable| &variable[PREFIX.len()..]),
-        )?;
-        Some(format!(
-            "unknown environment variable {name}; did you mean {PREFIX}{nearest}?"
-        ))
-    };
-    unknown.filter_map(note).collect()
-}
-
-/// All variables that could set an option, to be removed for child processes whose command line is
-/// complete.
-pub fn variables_set() -> Vec<OsString> {
-    let names = std::env::vars_os().map(|(name, _)| name);
-    names
-        .filter(|name| name.to_string_lossy().starts_with(PREFIX))
-        .collect()
 }
 
 #[cfg(test)]
