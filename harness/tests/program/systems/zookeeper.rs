@@ -85,3 +85,35 @@ client = ["python3"]
         "{said}"
     );
 }
+
+#[test]
+#[ignore = "needs namespaces, ZooKeeper, Python"]
+fn soak_the_search_changes_the_leader_of_zookeeper() {
+    require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
+    let place = Place::new();
+    let test =
+        "test zookeeper --node-count 3 --workload register/writes --steps only --nemesis partition --jobs 1";
+    place.expect(
+        0,
+        &format!("{test} --round-limit 4 --time-limit 20m --evidence off --seed 1"),
+    );
+    let search = &place.results()["search"]["log"];
+    assert!(search["leader_changes"].as_u64() >= Some(5), "{search}");
+}
+
+#[test]
+#[ignore = "needs namespaces, ZooKeeper, Python"]
+fn soak_a_member_of_zookeeper_is_replaced() {
+    require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
+    let place = Place::new();
+    let faults =
+        r#"{"faults": [{"start_ms": 1000, "end_ms": 2000, "fault": {"kind": "member", "nodes": ["n3"]}}]}"#;
+    let file = place.write("faults.json", faults);
+    let test = "test zookeeper-reconfig --node-count 3 --time-limit 20 --rate 5 --evidence off";
+    place.expect(0, &format!("{test} --schedule {file}"));
+    assert!(
+        place
+            .read("history.jsonl")
+            .contains("lists 3 members, n3 with id 31")
+    );
+}
