@@ -150,12 +150,16 @@ impl<'a> Conversation<'a> {
                 let is_own = (it.from, it.sent, it.phase) == (reply.from, reply.sent, Some(Phase::Accept));
                 is_own && it.value.is_some_and(|value| reply.carries(value)) && may_grant(it)
             };
+            // A promise to oneself goes to no other node, unlike a heartbeat of the same step.
+            let may_answer = |it: &Part| {
+                let is_private = it.phase == Some(Phase::Prepare) && it.from == it.to;
+                (!is_private || reply.to == it.from) && self.protocol.may_answer(it, reply)
+            };
             requests.push(match reply.original {
                 _ if reply.phase.is_some() => None,
                 Some(original) => requests[original],
-                None => (parts.iter().find(is_own_request).map(|it| it.index)).or_else(|| {
-                    pairing.request(parts, reply, |it| self.protocol.may_answer(it, reply), may_grant)
-                }),
+                None => (parts.iter().find(is_own_request).map(|it| it.index))
+                    .or_else(|| pairing.request(parts, reply, may_answer, may_grant)),
             });
         }
         for (index, request) in requests.into_iter().enumerate() {
