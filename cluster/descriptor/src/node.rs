@@ -267,7 +267,8 @@ impl NodeRecipe {
 
     /// The paths below `{dir}/` that appear in commands or in the node's files.
     pub(super) fn named_files(&self) -> Vec<String> {
-        let words = self.commands().map(Template::to_string);
+        let of_members = self.member.iter().flat_map(MemberRecipe::command_words);
+        let words = self.commands().map(Template::to_string).chain(of_members);
         let named = words.filter_map(|word| word.strip_prefix("{dir}/").map(str::to_owned));
         let of_versions = self.versions.iter().flat_map(VersionRecipe::files);
         let texts = self

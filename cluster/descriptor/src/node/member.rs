@@ -338,6 +338,14 @@ impl MemberRecipe {
         }
     }
 
+    /// The words of the requests that are programs, with their placeholders.
+    pub(crate) fn command_words(&self) -> impl Iterator<Item = String> {
+        let requests = [&self.list, &self.remove, &self.add].into_iter();
+        requests
+            .flat_map(|it| it.command.iter().flatten())
+            .map(Template::to_string)
+    }
+
     /// Additional arguments of a node that starts as a new member.
     pub(crate) fn joins_with(&self) -> &[CommandTemplate] {
         &self.joins_with
