@@ -202,9 +202,13 @@ impl TryFrom<RawMember> for MemberRecipe {
 impl RequestTemplate {
     /// Checks the request in the field `name`, for which some variables have no value.
     fn check(&self, name: &str, unknown: &[ChangeVariable]) -> Result<(), Invalid> {
+        let has_http_keys = self.method.0 != Method::get().0
+            || self.status != StatusSet::success()
+            || !self.headers.is_empty()
+            || self.body.is_some();
         let checked = match (&self.url, &self.command) {
             (Some(url), None) => check_url(url).map_err(|reason| invalid!("url: {reason}")),
-            (None, Some(words)) if self.headers.is_empty() && self.body.is_none() => {
+            (None, Some(words)) if !has_http_keys => {
                 check_not_empty(words, "the program, then its arguments")
             }
             _ => Err(invalid!("expected `url` or `grpc`, or else only `command`")),
@@ -416,6 +420,28 @@ mod tests {
         );
         assert!(status.check(200).is_ok());
         assert!(status.check(500).is_err());
+    }
+
+    #[test]
+    fn a_command_has_no_http_keys() {
+        let parse = |keys: &str| {
+            let text = include_str!("../../../systems/zookeeper-reconfig.toml");
+            let table = "[node.member.remove]\n";
+            System::parse(
+                &text.replace(table, &format!("{table}{keys}\n")),
+                "zookeeper.toml",
+            )
+        };
+        assert!(parse("").is_ok());
+        for key in [
+            "method = 'DELETE'",
+            "status = 404",
+            "body = 'x'",
+            "headers.x = 'y'",
+        ] {
+            let error = parse(key).unwrap_err().to_string();
+            assert!(error.contains("or else only `command`"), "{error}");
+        }
     }
 
     #[test]
