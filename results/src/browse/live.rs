@@ -36,7 +36,7 @@ pub struct Live {
     phase: Option<Phase>,
     /// The latest stepped round. The history gets the calls of a round only at its end.
     round: Option<u64>,
-    /// Whether the search has ended with findings, of which it shrinks the worst.
+    /// Whether the stepped rounds have ended with findings, of which the run shrinks the worst.
     is_shrinking: bool,
     findings: Vec<String>,
     now_ns: u64,
@@ -93,7 +93,7 @@ pub struct Snapshot {
     pub round: Option<u64>,
     /// Whether the nodes are being stepped. Their faults and states then change too quickly to be shown.
     pub is_stepping: bool,
-    /// The groups of findings of the search, the worst first.
+    /// The groups of findings of the stepped rounds, the worst first.
     pub findings: Vec<String>,
     /// Time since the start of the run.
     pub at: String,
@@ -212,7 +212,13 @@ impl Live {
             "interim-findings" if let Ok(found) = serde_json::from_str::<InterimFindings>(value) => {
                 self.findings = found.groups.iter().take(SHOWN_MAX).map(describe).collect();
             }
-            "finding-group" => self.is_shrinking = true,
+            "shrink" => {
+                self.is_shrinking = true;
+                // Only a search lists its findings.
+                if self.findings.is_empty() {
+                    self.findings.push("the step file fails".to_owned());
+                }
+            }
             _ => {}
         }
     }
@@ -424,6 +430,16 @@ mod tests {
     }
 
     #[test]
+    fn the_failure_of_a_step_file_is_listed_while_it_is_shrunk() {
+        let mut live = Live::default();
+        live.feed(invoke(1).as_bytes());
+        assert_eq!(live.snapshot().findings, [""; 0]);
+        live.feed(br#"{"time":2,"process":"harness","type":"info","f":"shrink","value":1}"#);
+        live.feed(b"\n");
+        assert_eq!(live.snapshot().findings, ["the step file fails"]);
+    }
+
+    #[test]
     fn a_search_has_its_round_and_its_findings_and_the_timed_faults_have_new_nodes() {
         let note = |source: &str, f: &str, value: &str| {
             format!(r#"{{"time":1,"process":"{source}","type":"info","f":"{f}","value":{value}}}"#) + "\n"
@@ -455,7 +471,7 @@ mod tests {
             &format!(r#"{{"groups":[{group}]}}"#),
         ));
         assert_eq!(found.findings, ["a crash of n1 in round 6"]);
-        assert_eq!(after(note("harness", "finding-group", &group)).phase, "shrinking");
+        assert_eq!(after(note("harness", "shrink", "1503")).phase, "shrinking");
         let timed = after(note("harness", "phase", r#""run""#));
         assert_eq!(
             (&*timed.phase, timed.nodes[0].state, timed.findings.len()),
