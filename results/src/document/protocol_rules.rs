@@ -6,7 +6,7 @@ use super::{Outcome, Results};
 use crate::text::{count, line, visible};
 use steps::{Coverage, Depth, Gap};
 
-/// A line names this many rules, and counts the others.
+/// A line names this many rules.
 const UNTESTED_NAMES_MAX: usize = 6;
 const BRIEF_NAMES_MAX: usize = 2;
 
@@ -141,8 +141,9 @@ fn names(rules: &[&Coverage], max: usize) -> String {
         .map(|it| it.rule.clone());
     let mut names = distinct(rules.iter().filter_map(topic).chain(others));
     if names.len() > max + 1 {
-        let more = names.split_off(max).len();
-        names.push(format!("and {more} more"));
+        // A count of names would not match the count of rules.
+        names.truncate(max);
+        names.push("and others".to_owned());
     }
     let has_commas = names.iter().any(|name| name.contains(','));
     names.join(if has_commas { "; " } else { ", " })
