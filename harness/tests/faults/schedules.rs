@@ -15,10 +15,8 @@ fn requested(run: &Run) -> Vec<(u64, Value)> {
     faults
 }
 
-/// Asserts that a fault neither starts nor ends before its planned time. How late it is depends on the
-/// machine.
-fn assert_at(run: &Run, id: u64, start_ms: u64, end_ms: u64) {
-    const LATE_MS: f64 = 2_000.0;
+/// Asserts that a fault neither starts nor ends before its planned time, or more than `late_ms_max` after it.
+fn assert_at(run: &Run, id: u64, start_ms: u64, end_ms: u64, late_ms_max: f64) {
     let fault = run.fault(id);
     let since = |key: &str| (fault[key].as_f64().unwrap() - run.main_phase_s()) * 1000.0;
     for (at_ms, planned_ms) in [(since("started_s"), start_ms), (since("ended_s"), end_ms)] {
@@ -26,7 +24,7 @@ fn assert_at(run: &Run, id: u64, start_ms: u64, end_ms: u64) {
         // announces it.
         let late_ms = at_ms - planned_ms as f64;
         assert!(
-            (0.0..LATE_MS).contains(&late_ms),
+            (0.0..late_ms_max).contains(&late_ms),
             "{fault}: {late_ms} ms late\n{}",
             run.text
         );
@@ -36,6 +34,17 @@ fn assert_at(run: &Run, id: u64, start_ms: u64, end_ms: u64) {
 #[test]
 #[ignore = "needs namespaces"]
 fn written_and_stored_schedules_are_executed_exactly() {
+    // How late a fault is depends on the machine.
+    execute_schedules(f64::INFINITY);
+}
+
+#[test]
+#[ignore = "needs namespaces, luck"]
+fn soak_the_faults_of_a_schedule_are_less_than_two_seconds_late() {
+    execute_schedules(2_000.0);
+}
+
+fn execute_schedules(late_ms_max: f64) {
     require(&[NAMESPACES]);
     let place = Place::new();
     let pause = json!({"kind": "pause", "nodes": ["n2"]});
@@ -58,9 +67,9 @@ fn written_and_stored_schedules_are_executed_exactly() {
     let expected = [(1, pause), (2, third_accept), (3, cut)];
     assert_eq!(requested(&run), expected);
     assert_eq!(run.faults().len(), 3, "these and no others");
-    assert_at(&run, 1, 500, 1500);
-    assert_at(&run, 2, 300, 2300);
-    assert_at(&run, 3, 1000, 1600);
+    assert_at(&run, 1, 500, 1500, late_ms_max);
+    assert_at(&run, 2, 300, 2300, late_ms_max);
+    assert_at(&run, 3, 1000, 1600, late_ms_max);
     // Every matching packet was held. There is only one message, but TCP may retransmit it any number of
     // times.
     let evidence = Run::evidence(run.fault(2));
@@ -101,7 +110,7 @@ fn written_and_stored_schedules_are_executed_exactly() {
     ]);
     again.assert_no_violation();
     assert_eq!(requested(&again), expected);
-    assert_at(&again, 1, 500, 1500);
+    assert_at(&again, 1, 500, 1500, late_ms_max);
 }
 
 #[test]

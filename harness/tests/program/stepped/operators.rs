@@ -1,9 +1,12 @@
 //! Requests of an operator, changes of membership, retries and fills, in steps and under timed faults.
 
-use crate::place::{Place, ROOT, out};
+use crate::place::{Place, ROOT, out, wait_until};
 use crate::stepped::logs::{changed, example, fixed_program, saved_steps, subject, tutorial};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::{Value, json};
 use std::collections::HashSet;
+use std::process::Stdio;
 use test_support::{CURL, GO, NAMESPACES, PYTHON, require};
 
 /// Asserts the rate at which the search finds a violation, and returns the output of the last find.
@@ -207,11 +210,20 @@ fn timed_faults_replace_a_leader_whose_followers_refuse() {
     let fault = |node: u64| json!({"start_ms": 1000 * node, "end_ms": 1000 * node + 900, "fault": {"kind": "member", "nodes": [format!("n{node}")]}});
     let faults = [1, 2, 3].map(fault);
     let file = place.write("faults.json", &json!({ "faults": faults }).to_string());
-    place.expect(
-        0,
-        &format!("{test} --schedule {file} --time-limit 20 --rate 5 --evidence off"),
-    );
-    assert_eq!(place.read("history.jsonl").matches("lists 3 members").count(), 3);
+    let test = format!("{test} --schedule {file} --time-limit 10m --rate 5 --evidence off");
+    let mut command = place.command(&Vec::from_iter(test.split(' ')));
+    let run = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    wait_until("three replacements", || {
+        let history = std::fs::read_to_string(place.store().join("current/history.jsonl"));
+        history.is_ok_and(|text| text.matches("lists 3 members").count() == 3)
+    });
+    kill(Pid::from_raw(run.id().cast_signed()), Signal::SIGINT).unwrap();
+    let output = run.wait_with_output().unwrap();
+    assert!(output.status.success(), "{}", out(&output));
 }
 
 #[test]

@@ -141,17 +141,25 @@ fn a_file_is_refused_only_if_an_unwritten_initial_value_explains_everything() {
     );
 }
 
+const SHORT_RUN: &str = "--steps auto --time-limit 1 --rate 50 --no-shrink --evidence off --seed 1";
+
+#[test]
+#[ignore = "needs namespaces, Python, luck"]
+fn soak_a_run_of_one_second_searches_long_enough_to_find_the_bug_of_the_tutorial() {
+    require(&[NAMESPACES, PYTHON]);
+    let place = Place::new();
+    let test = tutorial(&place, &example("raft.py"), &example("raft.toml"));
+    place.expect(1, &format!("{test} {SHORT_RUN}"));
+    assert!(place.latest().join("steps.json").exists());
+}
+
 #[test]
 #[ignore = "needs namespaces, Python"]
 fn a_short_run_searches_before_its_timed_faults_and_says_if_the_search_fell_short() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    let options = "--steps auto --time-limit 1 --rate 50 --no-shrink --evidence off --seed 1";
-    let test = tutorial(&place, &example("raft.py"), &example("raft.toml"));
-    place.expect(1, &format!("{test} {options}"));
-    assert!(place.latest().join("steps.json").exists());
-    place.write("raft.py", &fixed_program());
-    let text = place.expect_words(0, &format!("{test} {options} --round-limit 1"));
+    let test = tutorial(&place, &fixed_program(), &example("raft.toml"));
+    let text = place.expect_words(0, &format!("{test} {SHORT_RUN} --round-limit 1"));
     assert!(text.contains("But the search covered little"), "{text}");
     assert!(place.read("history.jsonl").contains(r#""process":"nemesis""#));
 }
