@@ -181,11 +181,26 @@ pub fn command(words: &[String]) -> String {
     words.iter().map(quoted).collect::<Vec<_>>().join(" ")
 }
 
-/// Formats a time on the clock of the run: `31.406 s`, or `130 ns` within the first millisecond.
+/// A later time counts from 1970, as the dates of a file do once they are read. No other clock has run for these 40 years.
+pub const DATES_FROM_S: f64 = 1_262_304_000.0;
+
+/// Formats a time on the clock of a history: `31.406 s`, or for a date its time of day in UTC, `03:04:05.100`.
+pub fn clock(time_s: f64, decimals: usize) -> String {
+    let text = format!("{time_s:.decimals$}");
+    let (whole, fraction) = text.split_at(text.find('.').unwrap_or(text.len()));
+    match whole.parse::<u64>() {
+        Ok(s) if time_s >= DATES_FROM_S => {
+            format!("{:02}:{:02}:{:02}{fraction}", s / 3600 % 24, s / 60 % 60, s % 60)
+        }
+        _ => text + " s",
+    }
+}
+
+/// Formats a time as [`clock`] does, or as `130 ns` within the first millisecond.
 pub fn moment(time_ns: u64) -> String {
     match time_ns {
         1..1_000_000 => stretch(time_ns),
-        _ => format!("{:.3} s", time_ns as f64 / 1e9),
+        _ => clock(seconds(time_ns), 3),
     }
 }
 
@@ -258,6 +273,15 @@ mod tests {
     fn a_short_time_has_a_unit_that_shows_it() {
         assert_eq!([40, 1_200, 90_000].map(stretch), ["40 ns", "1.2 µs", "0.09 ms"]);
         assert_eq!([0, 130, 2_000_000].map(moment), ["0.000 s", "130 ns", "0.002 s"]);
+        let dates = [
+            (1_767_323_045.1, 3),
+            (1_767_311_999.9996, 3),
+            (1_767_323_045.0, 0),
+        ];
+        assert_eq!(
+            dates.map(|(s, decimals)| clock(s, decimals)),
+            ["03:04:05.100", "00:00:00.000", "03:04:05"]
+        );
     }
 
     #[test]

@@ -89,13 +89,15 @@ impl FaultRow {
 
     /// `kill n3 (2.000 to 3.100 s)`
     pub(crate) fn with_times(&self) -> String {
-        let (name, from_s) = (
-            visible(&self.beginning, 80),
-            self.started_s.unwrap_or(self.requested_s),
-        );
+        let name = visible(&self.beginning, 80);
+        let from = text::clock(self.started_s.unwrap_or(self.requested_s), 3);
         match self.ended_s {
-            Some(to_s) => format!("{name} ({from_s:.3} to {to_s:.3} s)"),
-            None => format!("{name} (from {from_s:.3} s)"),
+            Some(to_s) => format!(
+                "{name} ({} to {})",
+                from.trim_end_matches(" s"),
+                text::clock(to_s, 3)
+            ),
+            None => format!("{name} (from {from})"),
         }
     }
 }

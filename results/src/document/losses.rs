@@ -10,7 +10,7 @@ mod interval;
 
 use super::build::bounded;
 use super::{FaultRow, Results};
-use crate::text::{count, counted, listed, seconds, visible};
+use crate::text::{clock, count, counted, listed, seconds, visible};
 use checker::{Analysis, Diagnoses};
 use history::History;
 use interval::{Interval, intervals};
@@ -97,17 +97,13 @@ impl LossesRow {
     }
 
     fn interval_clause(&self, noun: &str) -> String {
-        let [from_s, to_s] = self.window_s;
-        let (objects, between) = (
-            counted(self.count, noun),
-            format!("{from_s:.3} s and {to_s:.3} s"),
-        );
+        let [from, to] = self.window_s.map(|time_s| clock(time_s, 3));
+        let (objects, between) = (counted(self.count, noun), format!("{from} and {to}"));
         if self.count == 1 {
             format!("The value was lost between {between}")
         } else if self.common == self.count {
             format!(
-                "Of the values that {objects} lost, the last was seen at {from_s:.3} s and the first was missed at \
-                 {to_s:.3} s"
+                "Of the values that {objects} lost, the last was seen at {from} and the first was missed at {to}"
             )
         } else {
             format!(

@@ -1,7 +1,7 @@
 //! The actions of another tool's nemesis, as its history file has them.
 
 use super::{FaultRow, PositionRow, Results};
-use crate::text::{seconds, visible};
+use crate::text::{clock, seconds, visible};
 use history::{History, NemesisAction};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -42,7 +42,7 @@ impl NemesisRow {
 
     /// `1.000 s, lines 1, 2`
     pub fn when_and_where(&self) -> String {
-        let time = self.at_s.map(|at_s| format!("{at_s:.3} s"));
+        let time = self.at_s.map(|at_s| clock(at_s, 3));
         let position = self.position.as_ref().map(ToString::to_string);
         Vec::from_iter(time.into_iter().chain(position)).join(", ")
     }

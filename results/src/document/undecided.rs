@@ -200,7 +200,7 @@ impl UndecidedRow {
             (_, unknown) => format!(", with {open}, {} of unknown outcome", count(unknown)),
         };
         let states = counted(self.width, "possible state");
-        format!("{placed}; {states} at {at_s:.3} s{open}.")
+        format!("{placed}; {states} at {}{open}.", text::clock(at_s, 3))
     }
 }
 

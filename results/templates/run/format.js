@@ -14,6 +14,13 @@ function seconds(us, digits = 3) {
   return (us / 1e6).toFixed(digits);
 }
 
+// As `clock` in history/src/text.rs.
+function clock(us, digits = 3) {
+  const [whole, fraction] = seconds(us, digits).split(".");
+  if (whole < 1262304000) return `${seconds(us, digits)} s`;
+  return new Date(whole * 1000).toISOString().slice(11, 19) + (fraction ? "." + fraction : "");
+}
+
 function duration(us) {
   if (us < 1000) return us + " µs";
   return us < 1e6 ? (us / 1e3).toPrecision(3) + " ms" : (us / 1e6).toFixed(2) + " s";
@@ -30,7 +37,7 @@ function formatOf({ scene, operations }) {
   }
   // Without usable times, `scene.untimed` is the unit of the axis, such as "line". Each counts as one second.
   function moment(us, digits) {
-    return scene.untimed ? `${scene.untimed} ${seconds(us, 0)}` : `${seconds(us, digits)} s`;
+    return scene.untimed ? `${scene.untimed} ${seconds(us, 0)}` : clock(us, digits);
   }
   function took(i) {
     if (scene.untimed) return "";

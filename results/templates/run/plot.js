@@ -80,6 +80,6 @@ function plotOf(canvas, run, format, lines, view, state) {
     const time = view.time(x), grace = view.time(x + 2) - time;
     if (node < 0) return "";
     const here = scene.lanes.filter((lane) => lane[0] === node && lane[2] <= time + grace && lane[3] >= time - grace);
-    return here.map((lane) => `${lane[4]}, ${seconds(lane[2])} – ${seconds(lane[3])} s`).join("\n");
+    return here.map((lane) => `${lane[4]}, ${clock(lane[2]).replace(" s", "")} – ${clock(lane[3])}`).join("\n");
   }
 }

@@ -267,7 +267,7 @@ async function startRun(section) {
     const first = firstOf(operations.start, view.from), after = firstOf(operations.start, view.to);
     const digits = view.to - view.from < 1e4 ? 6 : view.to - view.from < 1e6 ? 4 : 2;
     const every = plot.latencyEvery > 1 ? ` · latency shows 1 in ${plot.latencyEvery}` : "";
-    const from = scene.untimed ? format.moment(view.from) : seconds(view.from, digits);
+    const from = format.moment(view.from, digits).replace(/ s$/, "");
     elements.stretch.textContent = `${from} – ${format.moment(view.to, digits)} · ${counted(after - first, "operation")} ${after - first === 1 ? "starts" : "start"} here${every}`;
   }
 }

@@ -27,7 +27,7 @@ function fillTable(container, run, format, view, state) {
   const header = document.createElement("thead");
   header.append(head);
   const left = all - rows;
-  const from = run.scene.untimed ? format.moment(view.from) : seconds(view.from);
+  const from = format.moment(view.from).replace(/ s$/, "");
   const caption = `${counted(rows, "operation")} between ${from} and ${format.moment(view.to)}` +
     (left ? `; ${count(left)} more are in view and not listed.` : ".");
   table.append(element("caption", caption), header, body);

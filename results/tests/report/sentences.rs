@@ -342,6 +342,8 @@ fn the_report_of_a_file_gives_its_date_and_demands_no_state_that_an_update_has_r
     let coverage = evidence::coverage::Coverage::new(&history);
     let results = results::Results::new(None, &history, &analysis, &coverage);
     let page = results::report_html(&results, &history, Some(&analysis), &coverage, None).unwrap();
-    assert!(page.contains("from 2026-01-02 03:04:05.100 UTC, which is 1767323045.100 s below"));
+    assert!(page.contains("from 2026-01-02 03:04:05.100 UTC, or 1767323045.100 s"));
+    assert!(page.contains("03:04:05.500 – 03:04:05.600"));
+    assert_eq!(page.matches("1767323045.").count(), 1);
     assert!(page.contains("cannot return") && !page.contains("must return"));
 }

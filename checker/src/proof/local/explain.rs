@@ -238,6 +238,6 @@ fn timestamp(time_ns: u64) -> String {
     match time_ns {
         0..1_000_000 => format!("{:.2} µs", time_ns as f64 / 1e3),
         1_000_000..1_000_000_000 => format!("{:.2} ms", time_ns as f64 / 1e6),
-        _ => format!("{:.3} s", time_ns as f64 / 1e9),
+        _ => history::text::moment(time_ns),
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::document::PositionRow;
 use crate::text::operation::{call, request};
-use crate::text::{count, counted, seconds, visible};
+use crate::text::{clock, count, counted, seconds, visible};
 use checker::{Diagnoses, Evidence, FailedUpdates, Family, Fate, FinalReads, Severity, Violation};
 use history::{History, Operation};
 use schemars::JsonSchema;
@@ -224,7 +224,7 @@ fn place(history: &History, operation: &Operation) -> String {
     let reader = reader(history, operation);
     match PositionRow::new(history, operation) {
         Some(position) => format!("{reader}, {} {}", position.unit, position.invoke),
-        None if history.has_times() => format!("{reader}, {:.3} s", seconds(operation.start_ns)),
+        None if history.has_times() => format!("{reader}, {}", clock(seconds(operation.start_ns), 3)),
         None => reader,
     }
 }

@@ -2,6 +2,7 @@
 
 use super::ViolationRow;
 use super::operation::CoreRow;
+use crate::text::{DATES_FROM_S, clock, seconds};
 use checker::{Kind, Scope};
 
 /// Maximum number of operations listed in reports. A larger counterexample shows its last operations, because
@@ -130,6 +131,10 @@ impl ViolationRow {
         }
         let times_ns = self.shown().iter().map(|it| it.end_ns.unwrap_or(it.start_ns));
         let (digits, last_ns) = (self.digits(), times_ns.max().unwrap_or(0));
+        if seconds(last_ns) >= DATES_FROM_S {
+            let time = |time_ns| clock(seconds(time_ns), digits);
+            return format!("{} – {}", time(start_ns), end_ns.map_or("…".to_owned(), time));
+        }
         let (unit, exponent) = match last_ns {
             0..1_000 => ("ns", 9),
             1_000..1_000_000 => ("µs", 6),

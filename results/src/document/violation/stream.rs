@@ -36,7 +36,7 @@ pub const TITLES: [&str; 4] = ["revision", "change", "made by", "received"];
 impl StreamChangeRow {
     /// The row as table cells.
     pub fn cells(&self) -> [String; 4] {
-        let times = self.received_s.iter().map(|time_s| format!("{time_s:.3} s"));
+        let times = self.received_s.iter().map(|time_s| text::clock(*time_s, 3));
         let times: Vec<String> = times.collect();
         [
             count(self.revision as usize),

@@ -1,7 +1,7 @@
 //! Puts operations and faults on one scale, whether or not their history has times.
 
 use crate::document::{CoreRow, FaultRow, NemesisRow, Results, ViolationRow};
-use crate::text::seconds;
+use crate::text::{clock, seconds};
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub enum Clock<'a> {
@@ -57,7 +57,7 @@ impl<'a> Clock<'a> {
     /// `1.200 s`, `line 7`
     pub fn text(self, at: f64) -> String {
         match self {
-            Clock::Seconds => format!("{at:.3} s"),
+            Clock::Seconds => clock(at, 3),
             Clock::Positions(unit) => format!("{unit} {at}"),
         }
     }

@@ -116,7 +116,7 @@ impl Axis {
         }
         let is_exact = |digits: &u32| ticks.iter().all(|tick| tick % 10u64.pow(9 - digits) == 0);
         let digits = (0..9).find(is_exact).unwrap_or(9) as usize;
-        let labelled = |tick: &u64| (*tick, format!("{:.digits$} s", *tick as f64 / 1e9));
+        let labelled = |tick: &u64| (*tick, crate::text::clock(*tick as f64 / 1e9, digits));
         ticks.iter().map(labelled).collect()
     }
 

@@ -3,7 +3,7 @@
 use super::axis::{Axis, round_step};
 use super::svg::{Svg, text_width};
 use crate::document::{LimitsRow, SampleRow, UndecidedRow};
-use crate::text::{binary, count};
+use crate::text::{binary, clock, count};
 use std::collections::BTreeSet;
 
 const WIDTH: f64 = 400.0;
@@ -129,9 +129,9 @@ fn description(curve: &Curve<'_>, samples: &[SampleRow]) -> String {
     let text = |index: usize| {
         let sample = &samples[index];
         format!(
-            "{} at {:.3} s",
+            "{} at {}",
             (curve.format)((curve.value)(sample)),
-            sample.at_s
+            clock(sample.at_s, 3)
         )
     };
     let indices = BTreeSet::from([0, samples.len() / 2, samples.len() - 1]);

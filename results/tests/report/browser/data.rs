@@ -96,6 +96,17 @@ fn the_panel_shows_operations_as_recorded() {
 
 #[test]
 #[ignore = "needs Chromium"]
+fn the_dates_of_a_file_are_shown_as_times_of_day() {
+    let mut chrome = chrome();
+    let line = r#"{"client":1,"op":"propose","value":6,"start":"2026-01-02T03:04:05.1Z","end":"2026-01-02T03:04:05.2Z"}"#;
+    let history = history::read_bytes(line.as_bytes()).unwrap();
+    chrome.open(&page(&history), "");
+    let shown = panel(&mut chrome, history.operations[0].invoke);
+    assert_eq!(shown[0], ("Began".to_owned(), "03:04:05.100000".to_owned()));
+}
+
+#[test]
+#[ignore = "needs Chromium"]
 fn the_panel_shows_values_of_every_json_type() {
     let mut chrome = chrome();
     let mut script = Script::new(&[]);

@@ -81,14 +81,13 @@ pub fn tiles(data: &Run<'_>, results: &Results) -> Vec<Tile> {
     tiles
 }
 
-/// Relates the times of a file to the calendar, if they count from 1970, as its dates do once they are read.
+/// The day of a file with dates, and the number that filters and `results.json` have for its first time.
 fn first_date(data: &Run<'_>) -> Option<String> {
-    /// No other clock has run for the 40 years up to 2010.
-    const DATES_FROM_NS: u64 = 1_262_304_000_000_000_000;
     let first_ns = data.history.operations.iter().map(|it| it.start_ns).min()?;
     let date = jiff::Timestamp::from_nanosecond(first_ns.into()).ok()?;
     let date = date.strftime("%F %T%.3f");
-    (first_ns >= DATES_FROM_NS).then(|| format!("from {date} UTC, which is {} below", text::moment(first_ns)))
+    let first_s = seconds(first_ns);
+    (first_s >= text::DATES_FROM_S).then(|| format!("from {date} UTC, or {first_s:.3} s"))
 }
 
 fn duration(data: &Run<'_>, results: &Results) -> Tile {

@@ -2,7 +2,7 @@
 
 use crate::document::restarts::{ListingRow, Moment, NodeListing, RestartRow};
 use crate::document::{FaultRow, LossRow, LossesRow, Results};
-use crate::text::{count, counted, listed, visible};
+use crate::text::{clock, count, counted, listed, visible};
 use indexmap::IndexSet;
 use std::collections::BTreeSet;
 
@@ -65,8 +65,8 @@ fn object(row: &LossRow) -> [String; 4] {
     [
         visible(&row.key.to_string(), 40),
         visible(&row.value.to_string(), 40),
-        format!("{:.3} s, {verb}{}", row.seen_s, on(&row.seen_on)),
-        format!("{:.3} s{}", row.missed_s, on(&row.missed_on)),
+        format!("{}, {verb}{}", clock(row.seen_s, 3), on(&row.seen_on)),
+        format!("{}{}", clock(row.missed_s, 3), on(&row.missed_on)),
     ]
 }
 
@@ -92,7 +92,7 @@ fn restart(row: &RestartRow, fault: &FaultRow) -> RestartView {
             (Moment::After, false) => "Restarted",
             (Moment::Later, _) => "Later",
         };
-        (name, format!("{:.3} s", listing.at_s))
+        (name, clock(listing.at_s, 3))
     };
     let rows = |node: &&str| file_rows(row, node, fault.nodes.iter().any(|affected| affected == node));
     RestartView {

@@ -232,7 +232,7 @@ fn contexts(
 /// `Possible states at 0.010 s: 1; 4. Other updates under way since then: 1.`
 fn possible_states(history: &History, possible: &PossibleStatesRow) -> String {
     let moment = match possible.at_s {
-        Some(at_s) => format!("at {at_s:.3} s"),
+        Some(at_s) => format!("at {}", text::clock(at_s, 3)),
         None => format!(
             "before {} {}",
             untimed::unit(history),
