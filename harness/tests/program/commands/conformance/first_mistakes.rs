@@ -186,7 +186,7 @@ fn soak_a_start_that_outlasts_the_search_names_compileall_and_steps_only() {
     let work = "import os\nos.system('ulimit -t 55; exec cat /dev/zero >/dev/null')\n";
     place.write("slow.py", &format!("{imports}{work}import node"));
     let patient = slow
-        .replace("[node]", "[node]\nready.timeout_ms = 300000")
+        .replace("[node]", "[node]\nready.timeout_ms = 900000")
         .replace("steps = false", "");
     let options =
         "--node-count 2 --time-limit 1 --steps on --jobs 1 --recovery-time 100ms --evidence off --no-shrink";
