@@ -1,7 +1,7 @@
 //! NATS with JetStream, through its built-in descriptor and client program. It is valid without faults, and
 //! loses acknowledged writes in a power failure, because it syncs only every two minutes.
 
-use crate::place::{Place, assert_functions_succeeded, assert_valid_history, err, hunt_violation, out};
+use crate::place::{Place, ROOT, assert_functions_succeeded, assert_valid_history, err, hunt_violation, out};
 use serde_json::Value;
 use std::process::Command;
 use test_support::{FUSE, NAMESPACES, NATS, PYTHON, hunt, require};
@@ -85,6 +85,28 @@ fn soak_direct_reads_from_nats_replicas_are_stale() {
         "--workload register/direct --nemesis partition --nemesis-interval 2s --concurrency 3n --time-limit 20 --fail-fast",
         |it| run_test(&place, it),
     );
+}
+
+#[test]
+#[ignore = "needs namespaces, NATS, Python, luck"]
+fn soak_the_findings_in_nats_2_9_replay() {
+    require(&[NAMESPACES, NATS, PYTHON]);
+    if !is_2_9() {
+        return;
+    }
+    for (file, code) in [
+        ("conditional-put-2.9.10.json", 1),
+        ("refused-votes-2.9.10.json", 2),
+        ("uncommitted-write-2.9.10.json", 1),
+    ] {
+        let path = format!("{ROOT}/cluster/systems/nats/steps/{file}");
+        let command = format!("test nats --node-count 3 --no-shrink --schedule {path}");
+        let arguments = Vec::from_iter(command.split(' '));
+        hunt(file, 5, |_| {
+            let (actual, results) = Place::new().run_test(&arguments);
+            actual == Some(code) && (code == 1 || results["failure"] == "stall")
+        });
+    }
 }
 
 #[test]
