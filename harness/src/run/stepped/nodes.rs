@@ -31,6 +31,9 @@ use tokio::runtime::Handle;
 const BUSY_CLIENT_MAX: Duration = Duration::from_secs(5);
 /// A client that stays busy for this long is stuck, and so is a node that stays busy without using a processor.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
+/// A client that retries without a sleep never lets a step end, because the nodes' clocks stand still. This limits the sum of
+/// all waits in a step. The bursts of the nodes have their own limits, and do not count.
+const RETRIES_TIMEOUT: Duration = Duration::from_secs(40);
 /// The least time that a restart takes on the nodes' clocks.
 const RESTART_TIME: Duration = Duration::from_millis(10);
 /// After their start, the nodes get this many periods without faults to connect and to elect a leader.
@@ -274,15 +277,24 @@ impl<'a> Nodes<'a> {
     /// Waits until no node and no client can make progress.
     ///
     /// # Errors
-    /// If a node stays busy.
+    /// If a node or a client stays busy.
     pub fn settle(&self) -> Stepped {
         let mut backoff = Backoff::new();
+        let mut waited = Duration::ZERO;
         let mut busy_max = BUSY_CLIENT_MAX;
         self.network.begin_exchange();
         loop {
             backoff.pause();
             if self.cluster.is_harness_asleep() {
+                let wait = backoff.elapsed();
                 if self.cluster.run_nodes() {
+                    waited += wait;
+                    if waited > RETRIES_TIMEOUT {
+                        return Err(Interruption::Stuck(format!(
+                            "a client kept sending requests for {} s in one step",
+                            RETRIES_TIMEOUT.as_secs()
+                        )));
+                    }
                     backoff = Backoff::new();
                 } else if !self.framing.is_waiting() {
                     self.check_sources()?;

@@ -376,6 +376,28 @@ fn soak_a_leader_that_cannot_be_replaced_is_named_as_a_possible_liveness_bug() {
 #[ignore = "needs namespaces, Python"]
 fn soak_a_client_that_retries_by_itself_is_named_if_it_slows_down_the_search() {
     let place = Place::new();
+    let test = raft_with_retries(&place);
+    let text = place.expect_words(2, &format!("{test} --steps only --time-limit 1 --seed 1"));
+    assert!(
+        text.contains("What helps: if the client retries by itself"),
+        "{text}"
+    );
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn soak_a_step_ends_although_its_client_retries_forever() {
+    let place = Place::new();
+    let test = raft_with_retries(&place);
+    let call = r#"{"do": "call", "node": "n1", "f": "write", "key": 1, "argument": 7}"#;
+    let steps = format!(r#"{{"version": 3, "starts_cold": true, "steps": [{call}]}}"#);
+    let file = place.write("steps.json", &steps);
+    let text = place.expect_words(255, &format!("{test} --schedule {file}"));
+    assert!(text.contains("a client kept sending requests"), "{text}");
+}
+
+/// The test of a Raft whose client tries all nodes until it finds a leader.
+fn raft_with_retries(place: &Place) -> String {
     // A client that sleeps is idle. This one is busy in real time, so it is slow on every machine.
     let script = "while :; do for port in 5001 5002 5003; do exec 3<>/dev/tcp/127.0.0.1/$port && echo $* >&3 && \
                   grep -v NOT_LEADER <&3 && exit; done; SECONDS=0; until ((SECONDS > 15)); do :; done; done";
@@ -388,13 +410,5 @@ fn soak_a_client_that_retries_by_itself_is_named_if_it_slows_down_the_search() {
         (r#"send = "WRITE {key} {value}\n""#, &*write),
         (r#"send = "READ {key}\n""#, &*read),
     ];
-    let test = raft(&place, &[], &requests);
-    let text = place.expect_words(
-        2,
-        &format!("{test} --workload register --steps only --time-limit 1 --seed 1"),
-    );
-    assert!(
-        text.contains("What helps: if the client retries by itself"),
-        "{text}"
-    );
+    raft(place, &[], &requests) + " --workload register"
 }
