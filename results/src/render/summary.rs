@@ -18,6 +18,9 @@ const ERRORS_MAX: usize = 3;
 /// An error ends with the node's response, which is worth a second line.
 const ERROR_CHARS_MAX: usize = 140;
 
+/// Keeps a reader from taking the steps of one finding for the explanation of another.
+const OTHER_FINDING: &str = "A stepped round had another finding:";
+
 /// Labels of [`figures`].
 pub const SYSTEM: &str = "system";
 pub const OPERATIONS: &str = "ops";
@@ -31,10 +34,14 @@ pub fn explanation(results: &Results, is_brief: bool) -> Vec<Block<'_>> {
         // The details continue the headline, so nothing may come between them.
         Ground::Error => blocks.insert(0, detail),
         Ground::Finding(finding) => match finding.kind {
+            // Steps begin with the main events, which say more than the rule of the model.
+            FindingKind::Violation if finding.is_stepped => {
+                blocks.extend(steps(results).into_iter().chain(violation(results)));
+            }
             FindingKind::Violation => {
-                // Steps begin with the main events, which say more than the rule of the model.
-                let (steps, violation) = (steps(results), violation(results));
-                blocks.extend(steps.into_iter().chain(violation));
+                let steps = steps(results);
+                let title = steps.first().map(|_| Block::text([OTHER_FINDING]));
+                blocks.extend(violation(results).into_iter().chain(title).chain(steps));
             }
             FindingKind::Stall if is_brief && finding.is_stepped => {
                 blocks.extend(steps(results));

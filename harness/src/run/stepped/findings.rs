@@ -46,17 +46,19 @@ impl Group {
         &self.examples[0].found
     }
 
-    /// The first group with the greatest rank is the headline. A crash that only a bug explains makes the run invalid.
+    /// The first group with the greatest rank is the headline, in the order of the verdict: a wrong response precedes a
+    /// disagreement, and a crash that only a bug explains precedes other crashes.
     fn rank(&self) -> (bool, Finding, bool) {
         let (finding, exit) = (self.signature.finding(), &self.first().trace().exit);
         let is_bug = exit
             .as_ref()
             .is_some_and(|exit| crashes::is_bug(&exit.status.ending));
-        (
-            self.examples[0].is_confirmed,
-            finding,
-            is_bug && finding == Finding::Crash,
-        )
+        let is_grave = match &self.signature {
+            Signature::Violation { pattern, .. } => pattern.is_none(),
+            Signature::Crash { .. } => is_bug,
+            Signature::Stall { .. } => false,
+        };
+        (self.examples[0].is_confirmed, finding, is_grave)
     }
 
     /// A frequent bug would take all places, so a round of a new variety replaces a round that repeats a variety.
@@ -235,6 +237,22 @@ mod tests {
         assert_eq!(findings.ungrouped, 20 - GROUPS_MAX);
         let groups = findings.ranked();
         assert_eq!((groups.len(), groups[0].count), (GROUPS_MAX, 2));
+    }
+
+    #[test]
+    fn a_wrong_response_takes_the_headline_from_an_earlier_disagreement() {
+        let group = |pattern: Option<&str>| Group {
+            signature: Signature::Violation {
+                code: String::new(),
+                pattern: pattern.map(str::to_owned),
+                circumstances: Default::default(),
+            },
+            symptom: None,
+            count: 1,
+            examples: vec![crash(1, "exit status 1", false)],
+        };
+        let groups = vec![group(Some("applied")), group(None), group(None)];
+        assert_eq!(Findings { groups, ungrouped: 0 }.ranking(), [1, 2, 0]);
     }
 
     #[test]

@@ -147,6 +147,19 @@ fn every_document_lists_each_group_with_its_count_first_round_and_files() {
 }
 
 #[test]
+fn the_steps_of_another_finding_follow_the_counterexample_of_the_headline() {
+    let (mut results, [text, ..]) = documents(&[], "", None);
+    assert!(!text.contains("another finding"), "{text}");
+    results.conclusion.findings[0].is_stepped = false;
+    let text = final_block(&results, Some("store/1"), BlockOptions::PLAIN);
+    let (own, other) = text.split_once("A stepped round had another finding:").unwrap();
+    assert!(
+        own.contains("Expected:") && other.contains("step by step"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_single_finding_is_only_the_headline() {
     let (results, texts) = documents(&[violation(&[], 1, &[0])], "", None);
     assert_eq!(results.finding_groups.len(), 1);
