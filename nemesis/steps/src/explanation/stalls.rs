@@ -207,6 +207,8 @@ impl Stall<'_> {
                 .rev()
                 .take_while(|it| verdicts[it.index] <= Some(Verdict::Refusal));
             let count = futile.clone().count();
+            // The check first delivers the held messages, which are often out of date.
+            let recent = futile.clone().filter(|it| it.sent >= first).count();
             let since = futile.clone().last()?.arrived?;
             // A reply to an unknown request may be the consent.
             let is_unpaired = |it: &Part| {
@@ -235,7 +237,7 @@ impl Stall<'_> {
                 "{receiver} gets {} {purpose}{run} from {sender}, and {reaction}",
                 counted(count, "request")
             );
-            Some((count, (code, to, text)))
+            Some(((recent, count), (code, to, text)))
         };
         let links = self
             .check
@@ -244,13 +246,13 @@ impl Stall<'_> {
             .flat_map(|&from| self.subjects.iter().map(move |&to| (from, to)));
         let facts =
             links.flat_map(|(from, to)| [Phase::Prepare, Phase::Accept].map(|phase| fact(from, to, phase)));
-        let (count, fact) = facts.flatten().max_by_key(|it| it.0)?;
+        let ((recent, count), fact) = facts.flatten().max_by_key(|it| it.0)?;
         // One lost election says nothing about nodes that go on talking.
         let requests = round
             .parts
             .iter()
             .filter(|it| it.phase.is_some() && it.arrived >= Some(first));
-        (count > 2 || requests.count() <= 2 * count).then_some(fact)
+        (recent > 2 || requests.count() <= 2 * count).then_some(fact)
     }
 
     /// A node that gets messages or calls, and sends nothing to the connected nodes for most of the check.

@@ -9,9 +9,14 @@ const PREPARE: &str = "n1 proposes 106 | n2,n3 1a 11\n n1>n2 1a";
 
 /// The fact about three repetitions of some steps, of which each takes a second.
 fn stated(steps: &str, has_baseline: bool) -> String {
-    let mut trace = paxos().trace(&format!("{steps}\n").repeat(3));
+    stated_from(0, &format!("{steps}\n").repeat(3), has_baseline)
+}
+
+fn stated_from(first_step: usize, steps: &str, has_baseline: bool) -> String {
+    let mut trace = paxos().trace(steps);
     trace.steps.iter_mut().for_each(|it| it.elapsed_ms = 1000);
-    let check = json!({"nodes": [0, 1], "first_step": 0, "span_ms": 1, "elapsed_ms": 1, "is_stall": true});
+    let check =
+        json!({"nodes": [0, 1], "first_step": first_step, "span_ms": 1, "elapsed_ms": 1, "is_stall": true});
     trace.liveness_check = serde_json::from_value(check).unwrap();
     let fact = fact(&trace, paxos().baseline.as_ref().ok().filter(|_| has_baseline)).unwrap();
     assert!(fact.steps.is_empty());
@@ -42,6 +47,17 @@ fn the_fact_says_where_the_protocol_stops() {
     ] {
         assert_eq!(stated(&format!("{PREPARE}{rest}"), true), text);
     }
+}
+
+#[test]
+fn the_refusal_of_outdated_requests_is_not_the_fact() {
+    let held = "n2 proposes 107 | n1 1a 12\n".repeat(4);
+    let outdated = "n2>n1 1a << NO 21\n".repeat(4);
+    let repeated = format!("{PREPARE}\n").repeat(3);
+    assert_eq!(
+        stated_from(4, &format!("{held}{outdated}{repeated}"), true),
+        "n2 gets 3 requests for a promise from n1, and never replies."
+    );
 }
 
 #[test]
