@@ -4,7 +4,9 @@
 set -eu
 ips=$1
 shift
-count=$(echo "$ips" | wc -w)
+# A small image may lack wc.
+count=0
+for _ in $ips; do count=$((count + 1)); done
 
 # Sets the intervals, in milliseconds, of each sentinel's INFO polls and hello messages. Redis 6.2 responds with an error,
 # and then needs ten seconds.
