@@ -108,6 +108,22 @@ const ELSEWHERE: &[(&str, Use)] = &[
         Exempt("needs etcd 3.5.1, and Debian 12 has 3.4.23"),
     ),
     (
+        "cluster/systems/nats/steps/catch-up-2.15.1.json",
+        Exempt("needs NATS 2.15.1, and Debian 12 has 2.9.10"),
+    ),
+    (
+        "cluster/systems/nats/steps/conditional-put-2.9.10.json",
+        PlayedBy("systems/nats.rs", "conditional-put-2.9.10.json"),
+    ),
+    (
+        "cluster/systems/nats/steps/refused-votes-2.9.10.json",
+        PlayedBy("systems/nats.rs", "refused-votes-2.9.10.json"),
+    ),
+    (
+        "cluster/systems/nats/steps/uncommitted-write-2.9.10.json",
+        PlayedBy("systems/nats.rs", "uncommitted-write-2.9.10.json"),
+    ),
+    (
         "cluster/systems/canonical-raft/steps/own-snapshot-0.22.json",
         OTHER_VERSION,
     ),

@@ -91,9 +91,7 @@ fn soak_direct_reads_from_nats_replicas_are_stale() {
 #[ignore = "needs namespaces, NATS, Python, luck"]
 fn soak_the_findings_in_nats_2_9_replay() {
     require(&[NAMESPACES, NATS, PYTHON]);
-    if !is_2_9() {
-        return;
-    }
+    assert!(is_2_9(), "these bugs need Debian 12's NATS 2.9.10");
     for (file, code) in [
         ("conditional-put-2.9.10.json", 1),
         ("refused-votes-2.9.10.json", 2),
