@@ -127,8 +127,15 @@ fn soak_reads_from_the_memory_of_a_leader_of_hashicorp_raft_are_found() {
     require(&[NAMESPACES, GO, HASHICORP_RAFT]);
     let place = Place::new();
     let test = subject(&place, "hashicorp");
-    place.expect(1, &format!("{test} --set bug=local-reads {SEARCH}"));
-    place.expect(0, &format!("{test} {}", saved_steps(&place)));
+    // Some files fail only in their recorded order of threads, so they leave the fixed program UNKNOWN.
+    test_support::hunt("a step file that the fixed program passes", 4, |seed| {
+        place.expect(1, &format!("{test} --set bug=local-reads {SEARCH} --seed {seed}"));
+        let replay = format!("{test} {}", saved_steps(&place));
+        let (code, results) = place.run_test(&Vec::from_iter(replay.split(' ')));
+        let reason = results["reason"]["sentence"].as_str().unwrap();
+        assert!(code == Some(0) || reason.contains("passed by luck"), "{reason}");
+        code == Some(0)
+    });
 }
 
 #[test]
