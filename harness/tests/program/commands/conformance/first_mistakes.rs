@@ -182,8 +182,8 @@ fn soak_a_start_that_outlasts_the_search_names_compileall_and_steps_only() {
     let imports = "import sys\nsys.path.append(sys.path[0] + '/site-packages')\nimport library\n";
     let slow = descriptor("").replace("node.py", "slow.py");
     let pattern = r"(python3 -m compileall -q \S+/site-packages)";
-    // Only a limit on processor time takes as long under a virtual clock.
-    let work = "import os\nos.system('ulimit -t 55; exec cat /dev/zero >/dev/null')\n";
+    // Only a limit on processor time takes as long under a virtual clock. System calls would be slow under the tracer.
+    let work = "import os\nos.system('ulimit -t 55; while :; do :; done')\n";
     place.write("slow.py", &format!("{imports}{work}import node"));
     let patient = slow
         .replace("[node]", "[node]\nready.timeout_ms = 900000")
