@@ -13,7 +13,7 @@ const SIGNALS: [Signal; 4] = [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, S
 /// Makes a command start with default signal handling, and without inherited options of the harness.
 ///
 /// The terminal is so wide that no sentence of the output is broken. Call it before setting variables on the command.
-/// Ten minutes after this call, the command and its descendants are killed.
+/// Twenty minutes after this call, the command and its descendants are killed.
 pub fn isolate(command: &mut Command) -> &mut Command {
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();

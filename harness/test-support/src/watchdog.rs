@@ -13,13 +13,13 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::thread::{self, Thread, ThreadId};
 use std::time::{Duration, Instant};
 
-/// The longest runs of tests have `--time-limit 3m`, and a busy machine adds minutes to start, shrink and check.
-const TIME_LIMIT: Duration = Duration::from_secs(600);
+/// The longest runs of tests have `--time-limit 15m`, and a busy machine adds minutes to start, shrink and check.
+const TIME_LIMIT: Duration = Duration::from_secs(1200);
 const VARIABLE: &str = "TEST_COMMAND_ID";
 
 static WATCHDOG: LazyLock<Watchdog> = LazyLock::new(|| Watchdog::start(TIME_LIMIT));
 
-/// Kills the command and its descendants if they still run ten minutes from now.
+/// Kills the command and its descendants if they still run twenty minutes from now.
 pub(crate) fn limit_time(command: &mut Command) {
     WATCHDOG.watch(WATCHDOG.mark(command));
 }
