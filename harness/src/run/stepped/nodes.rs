@@ -32,7 +32,7 @@ const BUSY_CLIENT_MAX: Duration = Duration::from_secs(5);
 /// A client that stays busy for this long is stuck, and so is a node that stays busy without using a processor.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// A client that retries without a sleep never lets a step end, because the nodes' clocks stand still. This limits the sum of
-/// all waits in a step. The bursts of the nodes have their own limits, and do not count.
+/// all waits in a step. The time in which the nodes run does not count.
 const RETRIES_TIMEOUT: Duration = Duration::from_secs(40);
 /// The least time that a restart takes on the nodes' clocks.
 const RESTART_TIME: Duration = Duration::from_millis(10);
